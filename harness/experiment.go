@@ -266,7 +266,7 @@ func makeFolder(dir string, private bool) error {
 // After the first operation, recordRun keeps the history even if something fails.
 func (r *running) recordRun() (err error) {
 	began := time.Now()
-	info := plan.Info{Capstan: r.Version, Command: r.Command, Started: began.UTC(), StopAtFirst: r.StopAtFirst}
+	info := plan.Info{Capstan: r.Version, Command: r.Command, Started: began.UTC(), StopAtFirst: r.StopAtFirst, DefaultLevel: defaultLevels(r.Topology)}
 	verb, limits := "starting", ""
 	if r.Topology.External {
 		verb, limits = "connecting to", "; somebody else runs it, so faults can only cut off its clients"
@@ -390,7 +390,7 @@ func (s Experiment) recordPromise(info *plan.Info, unplanned []history.FaultDeta
 	}
 	c, info.ClaimWithdrawn = c.Under(faults)
 	info.Claim, info.ClaimSource, info.ClaimCondition = c.Model, c.Source, c.Condition
-	info.StrongerLevel, info.StrongerClaim = s.strongerLevel(c.Model, info.Versions, faults)
+	info.Stronger = s.strongerSetup(c.Model, info.Versions, faults)
 }
 
 // recordValidPromise records the promise, unless the system itself reports that the promise no

@@ -59,7 +59,8 @@ func (c Catalog) renewPromise(d plan.Dir, p plan.Plan, info *plan.Info) {
 	if s.RecordPromise(&now); info.ClaimWithdrawn != "" {
 		now.Claim, now.ClaimCondition, now.ClaimWithdrawn = "", "", info.ClaimWithdrawn
 	}
-	if now.Claim == info.Claim {
+	now.DefaultLevel = defaultLevels(s.Topology)
+	if info.Stronger, info.DefaultLevel = now.Stronger, now.DefaultLevel; now.Claim == info.Claim {
 		return
 	}
 	*info = now

@@ -223,6 +223,17 @@ func (c Catalog) defaultWorkload(t targets.Topology) string {
 	return all[max(i, 0)].Name()
 }
 
+func defaultLevels(t targets.Topology) map[string]string {
+	levels := map[string]string{}
+	for _, l := range t.Levels {
+		levels[l.Name] = l.Default
+		if len(l.Values) > 0 {
+			levels[l.Name] = l.Values[0]
+		}
+	}
+	return levels
+}
+
 // defaultFaults returns the default faults: a partition, or a cut between clients
 // and node if the topology supports no partition.
 func defaultFaults(t targets.Topology) []plan.Fault {
@@ -286,17 +297,15 @@ func fillTopology(p plan.Plan, t targets.Topology) (plan.Plan, error) {
 		errs = append(errs, p.LocateError("endpoint", fmt.Errorf("target %s starts a cluster of its own and takes no endpoint; those that take one are TARGET/external, see `capstan list targets`", p.Target)))
 	}
 	given := p.Level
-	p.Level = map[string]string{}
+	p.Level = defaultLevels(t)
 	var names []string
 	for _, l := range t.Levels {
 		names = append(names, l.Name)
 		v, ok := given[l.Name]
-		switch {
-		case !ok && len(l.Values) > 0:
-			v = l.Values[0]
-		case !ok:
-			v = l.Default
-		case len(l.Values) > 0 && !slices.Contains(l.Values, v):
+		if !ok {
+			continue
+		}
+		if len(l.Values) > 0 && !slices.Contains(l.Values, v) {
 			errs = append(errs, p.LocateError("level."+l.Name, fmt.Errorf("level %s of %s cannot be %q%s; it can be: %s",
 				l.Name, p.Target, v, suggest.Hint(v, l.Values), strings.Join(l.Values, ", "))))
 		}

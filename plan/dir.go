@@ -69,10 +69,10 @@ type Info struct {
 	ClaimSource    string `json:"claim_source,omitempty"`
 	ClaimCondition string `json:"claim_condition,omitempty"`
 	ClaimWithdrawn string `json:"claim_withdrawn,omitempty"`
-	// StrongerLevel is a setting like read=primary, with which the documentation
-	// promises the stronger model StrongerClaim. Both are empty if there is none.
-	StrongerLevel string `json:"stronger_level,omitempty"`
-	StrongerClaim string `json:"stronger_claim,omitempty"`
+	// Stronger is a setup of the same system for which more is promised, or nil.
+	Stronger *Setup `json:"stronger,omitempty"`
+	// DefaultLevel has the values that the levels have if a plan does not set them.
+	DefaultLevel map[string]string `json:"default_level,omitempty"`
 	// ClaimUnknown explains why it is unknown what the system promises. It is
 	// set if run.json is missing or damaged.
 	ClaimUnknown string `json:"-"`
@@ -101,6 +101,13 @@ type Info struct {
 	Limit string `json:"limit,omitempty"`
 	// The field Problems lists reasons not to trust a valid verdict.
 	Problems []string `json:"problems,omitempty"`
+}
+
+// Setup is a target with the levels to change, and the model that is then promised.
+type Setup struct {
+	Target string            `json:"target"`
+	Level  map[string]string `json:"level,omitempty"`
+	Claim  string            `json:"claim"`
 }
 
 // Recorded describes a history that another tool recorded.

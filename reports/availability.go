@@ -3,6 +3,7 @@ package reports
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/capstan-dev/capstan/checker/availability"
 	"github.com/capstan-dev/capstan/internal/number"
@@ -76,26 +77,73 @@ func Percent(share float64) string {
 	}
 }
 
-// QualifySide returns what a reader must know about the share of calls that a side
-// answered during faults: the usual share, if it was low even before the faults, and
-// how long the side was silent, if the share does not show this. If the share needs
-// no explanation, the text is empty.
-func QualifySide(s availability.SideInFaults) string {
-	answered, usual, text := float64(s.Answered())/float64(max(1, s.Total())), s.UsualShare(), ""
-	switch {
-	case usual >= 0.99 || answered >= usual+0.05: // a much higher share has another cause, for example a new primary on this side
-	case answered > usual-0.01:
-		text = " (as before)"
-	default:
-		text = fmt.Sprintf(" (before: %s)", Percent(usual))
+// refusesByRule returns true for a side that answers nothing even without a fault,
+// like standbys that take neither reads nor writes.
+func refusesByRule(s availability.SideInFaults) bool { return s.Answered() == 0 && s.UsualShare() == 0 }
+
+// downtime returns for how long the clients of a side got no answer. Clients that
+// wait send few calls, so the share of answered calls does not show this.
+func downtime(s availability.SideInFaults) time.Duration {
+	if s.Answered() == 0 {
+		return s.Lasted
 	}
-	if answered > 0 && s.SilentShare() > 1.01-answered {
-		text += fmt.Sprintf(", silent for %.1f s of %.1f s", s.Silent.Seconds(), s.Lasted.Seconds())
-	}
-	return text
+	return s.Silent
 }
 
-// summarize describes which share of the calls each side answered during
+// DescribeSide says in a few words what the clients of a side felt during faults:
+// for how long the side was down, or else which share of the calls it answered.
+func DescribeSide(s availability.SideInFaults) string {
+	switch {
+	case refusesByRule(s):
+		return "takes no calls, even without faults"
+	case downtime(s) > 0:
+		return fmt.Sprintf("down for %.1f s of %.1f s", downtime(s).Seconds(), s.Lasted.Seconds())
+	}
+	return percent(s.Answered(), s.Total()) + compareWithUsual(s)
+}
+
+// compareWithUsual is empty unless a side refused calls even before the faults.
+func compareWithUsual(s availability.SideInFaults) string {
+	switch answered, usual := float64(s.Answered())/float64(max(1, s.Total())), s.UsualShare(); {
+	case usual >= 0.99 || answered >= usual+0.05: // a much higher share has another cause, for example a new primary on this side
+		return ""
+	case answered > usual-0.01:
+		return " (as without faults)"
+	default:
+		return fmt.Sprintf(" (without faults: %s)", Percent(usual))
+	}
+}
+
+// labelSide is like DescribeSide, but fits beside the picture.
+func labelSide(s availability.SideInFaults) string {
+	switch {
+	case refusesByRule(s):
+		return "takes no calls"
+	case downtime(s) > 0:
+		return fmt.Sprintf("down for %.1f s", downtime(s).Seconds())
+	}
+	return percent(s.Answered(), s.Total()) + " answered"
+}
+
+// narrateSide is like DescribeSide, but returns a clause with the name of the side.
+func narrateSide(s availability.SideInFaults) string {
+	name, calls := withArticle(SideName(s.Side)), number.Of(s.Total(), "call")
+	switch {
+	case refusesByRule(s):
+		return name + " took no calls, just as without faults"
+	case downtime(s) > 0:
+		verb := "was"
+		if strings.HasSuffix(name, "nodes") {
+			verb = "were"
+		}
+		return fmt.Sprintf("%s %s %s (%s of %s not answered)", name, verb, DescribeSide(s), number.Text(s.Total()-s.Answered()), calls)
+	case s.Answered() == s.Total():
+		return name + " answered all " + calls
+	}
+	return name + " answered " + percent(s.Answered(), s.Total()) + " of " + calls + compareWithUsual(s)
+}
+
+// summarize describes what the clients of each side felt during
 // faults, and the longest silence. The figures include all kinds of operations.
 func summarize(r availability.Report) string {
 	sides := r.DuringFaults()
@@ -103,25 +151,14 @@ func summarize(r availability.Report) string {
 		return "No fault was in force."
 	}
 	var parts []string
-	for i, s := range sides {
-		verb, calls := " ", ""
-		if i == 0 {
-			verb, calls = " answered ", " calls"
-		}
-		share := percent(s.Answered(), s.Total()) + " of"
-		switch s.Answered() {
-		case s.Total():
-			share = "all"
-		case 0:
-			share = "none of"
-		}
-		parts = append(parts, withArticle(SideName(s.Side))+verb+share+" "+number.Text(s.Total())+calls+
-			QualifySide(s))
+	idle := map[string]bool{}
+	for _, s := range sides {
+		parts, idle[s.Side] = append(parts, narrateSide(s)), refusesByRule(s)
 	}
 	text := "During faults, " + strings.Join(parts, "; ") + "."
 	var worst availability.Silence
 	for _, s := range r.Silences {
-		if strings.HasPrefix(s.Phase, "fault ") && s.Length > worst.Length {
+		if strings.HasPrefix(s.Phase, "fault ") && !idle[s.Side] && s.Length > worst.Length {
 			worst = s
 		}
 	}

@@ -23,28 +23,28 @@ func TestSilentSideIsNotFlattered(t *testing.T) {
 			{Phase: "fault 1 kill", Side: "others", Length: time.Millisecond},
 		},
 	}
-	want := "During faults, the faulty nodes answered 90.0 % of 100 calls, silent for 8.0 s of 10.0 s; the other nodes all 1,000. Longest silence: 5.00 s of the faulty nodes, during fault 1 kill."
+	want := "During faults, the faulty nodes were down for 8.0 s of 10.0 s (10 of 100 calls not answered); the other nodes answered all 1,000 calls. Longest silence: 5.00 s of the faulty nodes, during fault 1 kill."
 	if got := summarize(r); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
 
-func TestQualifySide(t *testing.T) {
+func TestDescribeSide(t *testing.T) {
 	for _, c := range []struct {
 		answered, usual, silent int
 		want                    string
 	}{
-		{100, 100, 0, ""},
-		{50, 100, 5, ""}, // the share shows the silence
-		{0, 100, 10, ""},
-		{90, 100, 8, ", silent for 8.0 s of 10.0 s"},
-		{50, 52, 0, " (before: 52.0 %)"}, // a standby that refuses writes
-		{0, 0, 10, " (as before)"},
-		{100, 56, 0, ""}, // the primary has moved to this side
+		{100, 100, 0, "100 %"},
+		{0, 100, 9, "down for 10.0 s of 10.0 s"},
+		{90, 100, 8, "down for 8.0 s of 10.0 s"},
+		{50, 52, 0, "50.0 % (without faults: 52.0 %)"}, // a standby that refuses writes
+		{52, 52, 0, "52.0 % (as without faults)"},
+		{0, 0, 10, "takes no calls, even without faults"},
+		{100, 56, 0, "100 %"}, // the primary has moved to this side
 	} {
 		s := availability.SideInFaults{Lasted: 10 * time.Second, Silent: time.Duration(c.silent) * time.Second}
 		s.OK, s.Info, s.Compared, s.Usual = c.answered, 100-c.answered, 100, float64(c.usual)
-		if got := QualifySide(s); got != c.want {
+		if got := DescribeSide(s); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

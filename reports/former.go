@@ -1,16 +1,18 @@
 package reports
 
-import (
-	"time"
+import "fmt"
 
-	"github.com/capstan-dev/capstan/checker/availability"
-)
-
-// QualifyAnswers is like QualifySide, for shares from 0 to 1.
+// QualifyAnswers returns what a reader must know about the share of calls that a
+// side answered during faults. All parameters are shares from 0 to 1.
 //
-// Deprecated: Use QualifySide.
+// Deprecated: Use DescribeSide.
 func QualifyAnswers(answered, usual, silent float64) string {
-	const calls, lasted = 10_000, 10_000_000_000
-	return QualifySide(availability.SideInFaults{Lasted: lasted, Silent: time.Duration(silent * lasted),
-		Rate: availability.Rate{Counts: availability.Counts{OK: int(answered * calls), Info: calls - int(answered*calls)}, Compared: calls, Usual: usual * calls}})
+	text := ""
+	if usual < 0.99 && answered < usual+0.05 {
+		text = fmt.Sprintf(" (before: %s)", Percent(usual))
+	}
+	if answered > 0 && silent > 1.01-answered {
+		text += fmt.Sprintf(", but nothing for %s of the time", Percent(silent))
+	}
+	return text
 }

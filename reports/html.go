@@ -39,6 +39,8 @@ type page struct {
 	Why, Claim, Intent            string
 	Required                      []string
 	Available, Lost               string
+	Next                          command
+	Checks                        []checker.Result
 	Commands                      []command
 	Started                       string
 	Levels, Facts                 []fact
@@ -126,6 +128,7 @@ func makePage(r Run) (*page, error) {
 		Timeless: timeless,
 		Started:  formatStart(r),
 		Broken:   r.Results.Verdict == checker.Invalid,
+		Next:     nextStep(r),
 		Commands: []command{{"Rerun", showControls(Rerun(r))}},
 	}
 	if r.Info.Recorded == nil {
@@ -134,14 +137,16 @@ func makePage(r Run) (*page, error) {
 	if line := AsRun(r); line != "" {
 		p.Commands = append(p.Commands, command{"Rerun with each fault at the same time, on the same nodes", showControls(line)})
 	}
-	if line := Shrink(r); line != "" {
+	if line := Shrink(r); line != "" && line != p.Next.Line {
 		p.Commands = append(p.Commands, command{"Find the smallest run that still shows the violation", showControls(line)})
 	}
 	if err := p.loadFiles(); err != nil {
 		return nil, err
 	}
 	for _, k := range slices.Sorted(maps.Keys(r.Plan.Level)) {
-		p.Levels = append(p.Levels, fact{showControls(k), showControls(r.Plan.Level[k])})
+		if r.Plan.Level[k] != r.Info.DefaultLevel[k] {
+			p.Levels = append(p.Levels, fact{showControls(k), showControls(r.Plan.Level[k])})
+		}
 	}
 	p.explainVerdict(r)
 	all := p.collectWitnesses(r, windows, ops)
@@ -155,7 +160,9 @@ func makePage(r Run) (*page, error) {
 	p.Lost = lostInShort(r.Results)
 	p.Windows = windowRows(windows, r.Results.Faults)
 	p.FaultsInShort = faultsInShort(r)
-	p.Sections = sections(r.Results)
+	// These two matter only if they found something.
+	p.Sections = slices.DeleteFunc(sections(r.Results), func(s section) bool { return s.ID == "convergence" && r.Results.Convergence.Diverged == 0 })
+	p.Checks = slices.DeleteFunc(slices.Clone(r.Results.Checks), func(c checker.Result) bool { return c.Name == "strength" && c.Verdict == checker.Valid })
 	p.Errors, p.MoreErrors = groupErrors(ops)
 	p.Facts = facts(r)
 	p.Data, p.Columns = exploreData(r, <-packing, windows, all)
@@ -190,15 +197,8 @@ func (p *page) explainVerdict(r Run) {
 		p.Required = strings.Split(text, "\n")
 	}
 	switch p.Look {
-	case looksBroken:
-		p.Claim += " " + promised[r.Info.Claim]
-	case looksAllowed:
-		if r.Info.Claim != "" {
-			p.Claim += " " + promised[r.Info.Claim]
-		}
-		if r.Info.ClaimWithdrawn == "" {
-			p.Claim += " " + describeStronger(r)
-		}
+	case looksBroken, looksAllowed:
+		p.Claim = strings.TrimSpace(p.Claim + " " + promised[r.Info.Claim])
 	case looksMissed:
 		p.Meaning = describeClean(r.Results)
 	case looksClean:
@@ -207,7 +207,7 @@ func (p *page) explainVerdict(r Run) {
 			p.Meaning += " But nothing was broken on purpose, so this says little."
 		}
 	case looksUnknown:
-		p.Meaning = "This run cannot tell whether the system did anything wrong. " + suggestRemedy(r.Results.Shortfall())
+		p.Meaning = "This run cannot tell whether the system did anything wrong."
 		if r.Results.Shortfall() == checker.Running {
 			p.Meaning = "The verdict comes at the end of the run."
 		}

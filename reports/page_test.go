@@ -171,6 +171,14 @@ func TestPageInTheBrowser(t *testing.T) {
 			t.Errorf("on paper of the size A4, these parts are cut off: %q", cut)
 		}
 	})
+	t.Run("narrow", func(t *testing.T) {
+		for _, width := range []int{400, 850} {
+			p := open(t, "", testbrowser.Look{Width: width, Height: 800})
+			if wide := testbrowser.Evaluate[[]string](p, `Array.from(document.querySelectorAll("html, section, article, .command code")).filter((e) => e.scrollWidth > e.clientWidth + 1).map((e) => e.tagName + " " + e.className)`); len(wide) > 0 {
+				t.Errorf("at %d pixels, only pictures and tables may scroll, but not %q", width, wide)
+			}
+		}
+	})
 	t.Run("no script", func(t *testing.T) {
 		p := open(t, "", testbrowser.Look{NoScript: true, Height: 1400, Width: 1280})
 		comparePicture(t, "noscript", p.Screenshot())

@@ -327,7 +327,7 @@ func (p *picture) drawSides(buckets []bucket, measured *availability.Report, y f
 		if measured != nil {
 			for _, rate := range measured.DuringFaults() {
 				if rate.Side == s.side {
-					row.Share = percent(rate.Answered(), rate.Total())
+					row.Share = labelSide(rate)
 				}
 			}
 		}

@@ -3,7 +3,6 @@ package reports
 import (
 	"strings"
 
-	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/checker/consistency"
 	"github.com/capstan-dev/capstan/checker/isolation"
 )
@@ -100,19 +99,4 @@ var promised = map[string]string{
 	"repeatable-read":            `"Repeatable read" means that what a transaction has read does not change until it ends.`,
 	"read-committed":             `"Read committed" means that nobody reads what was not committed.`,
 	consistency.Sequential:       `"Sequential" means that all clients see the same order of writes, some of them later than others.`,
-}
-
-// suggestRemedy suggests what to do if a verdict is unknown.
-func suggestRemedy(s checker.Shortfall) string {
-	switch s {
-	case checker.Interrupted:
-		return "Run it again, to its end."
-	case checker.EndedEarly:
-		return "It ended early, at a bound of its plan."
-	case checker.OutOfTime:
-		return "Check it again with more time."
-	case checker.TooWeak:
-		return "Run it longer, or with more operations."
-	}
-	return ""
 }

@@ -73,16 +73,17 @@ func writeHead(b *paragraphs, r Run) {
 }
 
 func writeFoot(b *paragraphs, r Run) {
-	fmt.Fprintln(b)
+	next := nextStep(r)
+	fmt.Fprintf(b, "\nNext    %s\n", strings.TrimSpace(b.wrap(next.What, 8)))
+	if next.Line != "" && next.Line != Shrink(r) {
+		fmt.Fprintf(b, "        %s\n", next.Line)
+	}
 	if _, err := os.Stat(r.Dir.Report()); err == nil { // the report is missing if the disk is full
 		fmt.Fprintf(b, "Report  %s\n", r.Dir.Report())
 	}
 	fmt.Fprintf(b, "Rerun   %s\n", Rerun(r))
 	if again := AsRun(r); again != "" {
 		fmt.Fprintf(b, "Repeat  %s  (each fault at its time, on its nodes)\n", again)
-	}
-	if safer := rerunStronger(r); safer != "" {
-		fmt.Fprintf(b, "Safer   %s  (promises to be %s)\n", safer, showControls(r.Info.StrongerClaim))
 	}
 	if smaller := Shrink(r); smaller != "" {
 		fmt.Fprintf(b, "Shrink  %s  (finds the smallest run that still shows it)\n", smaller)

@@ -197,11 +197,16 @@ func releases(versions map[string]string) string {
 	return strings.Join(all, ", ")
 }
 
-func describePromise(r Run) string {
-	c, only := "to be "+showControls(r.Info.Claim), ""
-	if r.Info.Claim == plan.Durable {
-		c = "to keep every acknowledged write"
+// describeModel completes the words "the system promises".
+func describeModel(claim string) string {
+	if claim == plan.Durable {
+		return "to keep every acknowledged write"
 	}
+	return "to be " + showControls(claim)
+}
+
+func describePromise(r Run) string {
+	c, only := describeModel(r.Info.Claim), ""
 	if appearance(r) == looksAllowed {
 		only = "only "
 	}

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/capstan-dev/capstan/checker"
@@ -37,31 +35,6 @@ func WriteAll(r Run) error {
 	return nil
 }
 
-// rerunStronger returns the command that repeats a run at a level that promises more.
-// The command is empty if there is no such level, or if the run does not need it.
-func rerunStronger(r Run) string {
-	name, value, found := strings.Cut(r.Info.StrongerLevel, "=")
-	if !found || appearance(r) != looksAllowed {
-		return ""
-	}
-	level := map[string]string{}
-	maps.Copy(level, r.Plan.Level)
-	level[name] = value
-	r.Plan.Level = level
-	if again := Rerun(r); strings.Contains(again, " --level ") {
-		return again
-	}
-	return "" // the plan file has the old level
-}
-
-// describeStronger says what to do if an allowed violation is not good enough.
-func describeStronger(r Run) string {
-	if r.Info.StrongerLevel == "" {
-		return "If you need more, choose another system."
-	}
-	return fmt.Sprintf("If you need more, use --level %s. The documentation then promises to be %s.", showControls(r.Info.StrongerLevel), showControls(r.Info.StrongerClaim))
-}
-
 // Rerun returns the shell command that repeats a run. The command names the
 // plan file if there are no flags for all settings.
 func Rerun(r Run) string {
@@ -75,14 +48,19 @@ func Rerun(r Run) string {
 		}
 		return "capstan run --plan " + quoteWord(r.Dir.Plan())
 	}
+	return rerunWithFlags(r)
+}
+
+func rerunWithFlags(r Run) string {
+	p, d := r.Plan, plan.Default()
 	args := []string{"capstan run", quoteWord(p.Target), "--workload", quoteWord(p.Workload)}
 	add := func(needed bool, flag, value string) {
 		if needed {
 			args = append(args, flag, quoteWord(value))
 		}
 	}
-	for _, k := range slices.Sorted(maps.Keys(p.Level)) {
-		add(true, "--level", k+"="+p.Level[k])
+	for _, level := range assignments(p.Level) {
+		add(true, "--level", level)
 	}
 	for _, f := range p.Faults {
 		add(true, "--fault", f.String())

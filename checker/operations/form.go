@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/capstan-dev/capstan/history"
 )
@@ -145,7 +146,12 @@ func listSynonyms() [][]string {
 // foldName removes capital letters and separators from a name, so that
 // "compare-and-set" and "compareAndSet" are equal.
 func foldName(name string) string {
-	return strings.NewReplacer("-", "", "_", "", " ", "").Replace(strings.ToLower(name))
+	return strings.Map(func(r rune) rune {
+		if r == '-' || r == '_' || r == ' ' {
+			return -1
+		}
+		return unicode.ToLower(r)
+	}, name)
 }
 
 // entryFor returns the entry of the form for an operation. entryFor returns nil

@@ -58,7 +58,7 @@ func (n *node) echo(c net.Conn) {
 // heard waits until the node has received a line.
 func (n *node) heard(t *testing.T, want string) {
 	t.Helper()
-	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(time.Millisecond) {
 		n.mu.Lock()
 		all := strings.Join(n.lines, ",")
 		n.mu.Unlock()
@@ -110,12 +110,15 @@ func ask(c net.Conn, line string, wait time.Duration) (string, error) {
 
 func answers(t *testing.T, c net.Conn, line string) {
 	t.Helper()
-	if got, err := ask(c, line, 5*time.Second); err != nil || got != line {
+	if got, err := ask(c, line, patience); err != nil || got != line {
 		t.Errorf("asked %q: %q, %v", line, got, err)
 	}
 }
 
-const silence = 50 * time.Millisecond
+const (
+	silence  = 50 * time.Millisecond
+	patience = time.Minute // for what must happen, even on a busy machine
+)
 
 // TestSilence cuts a link by drop or hold. Nothing may arrive while the link is
 // cut. Everything that was sent must arrive after the link is open again.
@@ -159,7 +162,7 @@ func TestReject(t *testing.T) {
 	c := dial(t, x)
 	answers(t, c, "before")
 	cut(t, x, cluster.Reject, to)
-	if got, err := ask(c, "during", time.Second); err == nil || isTimeout(err) {
+	if got, err := ask(c, "during", patience); err == nil || isTimeout(err) {
 		t.Errorf("on a link that rejects: %q, %v", got, err)
 	}
 	if _, err := x.Dial(t.Context(), "db"); !errors.Is(err, syscall.ECONNREFUSED) {
@@ -175,7 +178,7 @@ func TestReset(t *testing.T) {
 	c := dial(t, x)
 	answers(t, c, "before")
 	must(t, x.Cluster().Net.Reset(t.Context(), []cluster.Link{to, from}))
-	if got, err := ask(c, "after", time.Second); err == nil || isTimeout(err) {
+	if got, err := ask(c, "after", patience); err == nil || isTimeout(err) {
 		t.Errorf("on a connection that was reset: %q, %v", got, err)
 	}
 	answers(t, dial(t, x), "again")
@@ -251,9 +254,9 @@ func TestMuchData(t *testing.T) {
 			fmt.Fprintln(c, i)
 		}
 	}()
-	must(t, c.SetDeadline(time.Now().Add(20*time.Second)))
 	in := bufio.NewScanner(c)
 	for i := range lines {
+		must(t, c.SetReadDeadline(time.Now().Add(patience)))
 		if !in.Scan() || in.Text() != fmt.Sprint(i) {
 			t.Fatalf("line %d is %q: %v", i, in.Text(), in.Err())
 		}

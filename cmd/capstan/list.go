@@ -30,27 +30,26 @@ func (a *app) listCommand() *cobra.Command {
 		{"checks", listChecks},
 	}
 	return &cobra.Command{
-		Use:       "list [targets|workloads|faults|checks|TARGET|FILE]",
+		Use:       "list [targets|workloads|faults|checks|TARGET[/TOPOLOGY]|FILE]",
 		Short:     "List targets, workloads, faults and checks",
 		Long:      "Lists everything that capstan offers, or only one part of it. For a TARGET, or for a\nFILE that describes your own system, it shows what that system can do.",
 		ValidArgs: []string{"targets", "workloads", "faults", "checks"},
 		Args:      maxArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
-				name := args[0]
-				if !plan.IsFileName(name) {
-					name, _, _ = strings.Cut(name, "/") // all topologies of the target
-				}
-				if t, err := findTarget(name); err != nil {
-					return withCode(exitData, err)
+				if t, err := findTarget(args[0]); err != nil {
+					return err
 				} else if t != nil {
 					listTargets(a.out, []targets.Target{t})
 					return nil
 				}
 			}
 			if len(args) == 1 && !slices.Contains(cmd.ValidArgs, args[0]) {
-				return usage("cannot list %q%s; there are: %s", args[0],
-					suggest.Hint(args[0], cmd.ValidArgs), strings.Join(cmd.ValidArgs, ", "))
+				names := slices.Clone(cmd.ValidArgs)
+				for _, t := range catalog.Targets() {
+					names = append(names, t.Name())
+				}
+				return usage("cannot list %q%s; there are: %s", args[0], suggest.Hint(args[0], names), strings.Join(names, ", "))
 			}
 			for i, s := range sections {
 				if len(args) == 1 && args[0] != s.name {
@@ -70,17 +69,34 @@ func (a *app) listCommand() *cobra.Command {
 }
 
 // findTarget returns the target with a name, or the target that a file
-// describes. The result is nil if there is no such target.
+// describes. If the name has a topology, the target has only this one. The result
+// is nil if there is no such target.
 func findTarget(name string) (targets.Target, error) {
 	if plan.IsFileName(name) {
-		return catalog.All().File(name)
+		t, err := catalog.All().File(name)
+		return t, withCode(exitData, err)
 	}
-	t, err := harness.Named("target", name, catalog.Targets())
-	if err != nil {
-		return nil, nil
+	first, topology, _ := strings.Cut(name, "/")
+	t, err := harness.Named("target", first, catalog.Targets())
+	if err != nil || topology == "" {
+		return t, nil
 	}
-	return t, nil
+	var names []string
+	for _, top := range t.Topologies() {
+		if top.Name == topology {
+			return oneTopology{t, top}, nil
+		}
+		names = append(names, top.Name)
+	}
+	return nil, usage("target %s has no topology %q%s; there are: %s", first, topology, suggest.Hint(topology, names), strings.Join(names, ", "))
 }
+
+type oneTopology struct {
+	targets.Target
+	only targets.Topology
+}
+
+func (t oneTopology) Topologies() []targets.Topology { return []targets.Topology{t.only} }
 
 // topologyName returns the name of a topology in plans.
 func topologyName(t targets.Target, top targets.Topology) string {

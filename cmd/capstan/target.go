@@ -40,7 +40,7 @@ func (a *app) testTarget(name string) error {
 	}
 	t, err := findTarget(first)
 	if err != nil {
-		return withCode(exitData, err)
+		return err
 	}
 	if t == nil {
 		return usage("unknown target %q; see `capstan list targets`", first)
@@ -81,7 +81,7 @@ func clientAdvice(part string) string {
 	case "other nodes":
 		return "Most of a run would prove nothing. If this answer proves that nothing happened, write it into the field fail. See docs/own.md."
 	case "connections":
-		return "Several clients share a connection. Open a connection for each client, without a pool or a broker."
+		return "Each client must open a connection of its own to the address that it gets, without a pool or a broker."
 	case "lost answers":
 		return "The client is wrong when an answer is lost. It must send each request once, and report a failure only if the request certainly had no effect. Turn off retries."
 	case "deadline":

@@ -130,3 +130,15 @@ func TestClients(t *testing.T) {
 		})
 	}
 }
+
+// TestClientOfAStack checks that `capstan target test` accepts the Compose project.
+func TestClientOfAStack(t *testing.T) {
+	build(t)
+	target, err := own.ReadFile("stack.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found := targettest.Examine(t.Context(), target, "", func(string) {}); len(found) > 0 {
+		t.Errorf("found %v", found)
+	}
+}

@@ -1,6 +1,7 @@
 package catalog_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -12,21 +13,24 @@ import (
 func TestStrongerLevel(t *testing.T) {
 	for _, c := range []struct {
 		target, workload, level, fault string
-		want, claim                    string
+		want                           string
 	}{
-		{"postgres/async", "register", "read=replica", "partition", "read=primary", "linearizable"},
-		{"postgres/async", "register", "read=primary", "partition", "", ""},
-		{"mysql/single", "append", "isolation=repeatable-read", "none", "isolation=serializable", "serializable"},
-		{"mysql/galera", "register", "wsrep_sync_wait=0", "partition", "wsrep_sync_wait=1", "linearizable"},
-		{"redis/sentinel", "register", "read=primary", "partition", "", ""},
+		{"postgres/async", "register", "read=replica", "partition", "&{postgres/async map[read:primary] linearizable}"},
+		{"postgres/async", "register", "read=replica synchronous_commit=off", "kill", "&{postgres/async map[read:primary synchronous_commit:on] linearizable}"},
+		{"postgres/async", "register", "read=primary", "partition", "<nil>"},
+		{"mysql/single", "append", "isolation=repeatable-read", "none", "&{mysql/single map[isolation:serializable] serializable}"},
+		{"mysql/galera", "register", "wsrep_sync_wait=0", "partition", "&{mysql/galera map[wsrep_sync_wait:1] linearizable}"},
+		{"redis/sentinel", "set", "", "partition", "&{redis/single map[] linearizable}"},
+		{"redis/sentinel", "set", "", "kill", "&{redis/single map[appendfsync:always] linearizable}"},
 	} {
 		p := plan.Default()
 		p.Target, p.Workload, p.Faults = c.target, c.workload, []plan.Fault{{Name: c.fault}}
 		if c.fault == "none" {
 			p.Faults = nil
 		}
-		if name, value, ok := strings.Cut(c.level, "="); ok {
-			p.Level = map[string]string{name: value}
+		for level := range strings.FieldsSeq(c.level) {
+			name, value, _ := strings.Cut(level, "=")
+			p.Level[name] = value
 		}
 		s, err := catalog.All().Resolve(p)
 		if err != nil {
@@ -34,8 +38,8 @@ func TestStrongerLevel(t *testing.T) {
 		}
 		var info plan.Info
 		s.RecordPromise(&info)
-		if info.StrongerLevel != c.want || info.StrongerClaim != c.claim {
-			t.Errorf("%s %s %s: got %q, %q; want %q, %q", c.target, c.workload, c.level, info.StrongerLevel, info.StrongerClaim, c.want, c.claim)
+		if got := fmt.Sprint(info.Stronger); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
 		}
 	}
 }

@@ -331,7 +331,7 @@ func testcase(r Run, strict bool) junit.Case {
 	words := []string{kind, r.Expected, r.Found, r.Reason, r.Err}
 	if len(r.Missed) > 0 && !r.Surprising() {
 		kind = "requirement not met"
-		words = append(slices.Concat([]string{kind}, r.Missed), words...)
+		words = slices.Concat([]string{kind + ": " + r.Missed[0]}, r.Missed[1:], []string{r.Found, r.Reason, r.Err})
 	}
 	text := reports.Clean(strings.Join(slices.DeleteFunc(words, func(s string) bool { return s == "" }), "; "))
 	switch {

@@ -136,9 +136,9 @@ type Side struct {
 	Silent time.Duration `json:"silent_ns"`
 }
 
-// String returns the share in the same words as the report of the run.
+// String describes the side in the same words as the report of the run.
 func (s Side) String() string {
-	return reports.Percent(s.Of()) + reports.QualifySide(availability.SideInFaults{Lasted: s.Lasted, Silent: s.Silent, Rate: availability.Rate{
+	return reports.DescribeSide(availability.SideInFaults{Lasted: s.Lasted, Silent: s.Silent, Rate: availability.Rate{
 		Counts: availability.Counts{OK: s.N, Info: s.All - s.N}, Compared: s.All, Usual: s.Usual * float64(s.All)}})
 }
 

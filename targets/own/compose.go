@@ -82,7 +82,13 @@ func startStack(ctx context.Context, s *system, spec targets.Spec) (targets.Syst
 		return nil, errors.Join(fmt.Errorf("start %s: %w", s.project.path, err), st.Close(ctx))
 	}
 	st.view = st.docker.Cluster()
-	st.clients = newClients(s, spec, func(node string) (string, error) { return st.docker.Addr(node, s.port) }, nil)
+	st.clients = newClients(s, spec, func(node string) (string, error) {
+		addr, err := st.docker.Addr(node, s.port)
+		if err != nil || spec.Route == nil {
+			return addr, err
+		}
+		return spec.Route(node, addr)
+	}, nil)
 	if st.startedProject == "" {
 		st.keySpace = newKeySpace(time.Now())
 	}

@@ -178,6 +178,10 @@ func (s *suite) testConnections(t T) bool {
 	p := s.probes(a)[0]
 	for range lateTries { // a driver may say something by itself, for example a heartbeat
 		first, second := s.sessionsOfCall(t, a, p), s.sessionsOfCall(t, b, p)
+		if len(first)+len(second) == 0 {
+			t.Errorf("the client does not connect to the address that capstan gave it, so its connections cannot be tested")
+			return false
+		}
 		for ses := range second {
 			if !first[ses] {
 				return true
