@@ -55,7 +55,7 @@ type Incident struct {
 	// What describes the incident in a whole sentence without a full stop.
 	What string
 	// Over is true if the incident has ended, for example because somebody
-	// started the server again. Then Fault is empty, and all incidents of the
+	// started the server again. If Fault is empty then, all incidents of the
 	// node have ended.
 	Over bool
 	// Ago is the time since the incident.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/number"
@@ -13,7 +14,7 @@ import (
 )
 
 // extendRun continues a run that would otherwise have no verdict. The extension
-// is at most as long as the time limit of the run. A run has no verdict if
+// ends at twice the time limit of the run at the latest. A run has no verdict if
 // there were too few answers, for example on a slow machine. A run also has no
 // verdict if faults of some kind were never in force, for example because other
 // faults masked them all the time. In this case, extendRun injects one fault of
@@ -21,7 +22,9 @@ import (
 func extendRun(ctx, stop context.Context, c Config, nem *nemesisTask, src gen.Source) error {
 	short := func() bool { n := nem.loop.oks.Load(); return 0 < n && n < minOK }
 	again := nem.neverInForce()
-	if c.Short || stop.Err() != nil || nem.rest.Err() != nil || !short() && len(again) == 0 {
+	end := 2 * c.Plan.TimeLimit
+	left := min(c.Plan.TimeLimit, end-nem.loop.Now())
+	if c.Short || left <= 0 || stop.Err() != nil || nem.rest.Err() != nil || !short() && len(again) == 0 {
 		return nil
 	}
 	var why []string
@@ -31,8 +34,7 @@ func extendRun(ctx, stop context.Context, c Config, nem *nemesisTask, src gen.So
 	for _, step := range again {
 		why = append(why, "no fault "+history.FaultDetail{Fault: step.Fault.Name()}.Kind()+" was in force")
 	}
-	c.Phase(fmt.Sprintf("going on for up to %v: %s", c.Plan.TimeLimit, strings.Join(why, ", ")))
-	end := nem.loop.Now() + c.Plan.TimeLimit
+	c.Phase(fmt.Sprintf("going on for up to %v: %s", left.Round(100*time.Millisecond), strings.Join(why, ", ")))
 	nem.endBy(end + c.restTime(end))
 	limit, cancel := context.WithCancel(stop)
 	defer cancel()
@@ -45,8 +47,9 @@ func extendRun(ctx, stop context.Context, c Config, nem *nemesisTask, src gen.So
 			}
 		}
 	})
-	err := nem.loop.Drive(ctx, stop, gen.TimeLimit(c.Plan.TimeLimit, conditionalSource{src, func() bool { return short() || !done.Load() }}))
+	err := nem.loop.Drive(ctx, stop, gen.TimeLimit(left, conditionalSource{src, func() bool { return short() || !done.Load() }}))
 	cancel()
+	nem.endBy(nem.loop.Now() + c.restTime(nem.loop.Now()))
 	nem.wait()
 	return err
 }

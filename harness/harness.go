@@ -285,7 +285,6 @@ func Record(ctx, stop context.Context, c Config) (out Outcome) {
 	if whole {
 		out.Problems = append(out.Problems, nem.missed...)
 	}
-	nem.endBy(loop.Now() + c.restTime(loop.Now()))
 	ended, end := context.WithCancel(ctx)
 	defer end()
 	whole = nem.healAll(ctx, ended, c, &out)

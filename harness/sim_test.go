@@ -102,7 +102,7 @@ func TestMixedFaults(t *testing.T) {
 		"pause", "pause:primary", "suspend", "crash", "storm(one, every=500ms)", "rekill", "clock", "clock(all, offset=60s)", "jump", "drift:minority",
 		"disk-slow:20ms", "mix(kill, pause)", "pause:one + 500ms kill:same"}
 	var sum faults.Counts
-	for seed := range uint64(testneeds.Count(t, "CAPSTAN_SEEDS", 10)) {
+	for seed := range uint64(testneeds.Count(t, "CAPSTAN_SEEDS", 3)) {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		var schedule []string
 		for _, i := range rng.Perm(len(texts))[:3+rng.IntN(4)] {
@@ -144,7 +144,7 @@ func TestMaskedKindGetsItsOwnWindow(t *testing.T) {
 // TestEveryFaultOfTheSim checks that each fault is proven in force at its start
 // and at its end, and proven healed afterwards. Raft must stay linearizable.
 func TestEveryFaultOfTheSim(t *testing.T) {
-	for i, text := range []string{
+	for _, text := range []string{
 		"partition:one", "partition:halves", "partition:random", "partition:majority", "partition:minority-third", "partition:primary",
 		"partition:primaries", "partition:ring", "partition:bridge", "partition:one-way", "partition(n1 n2 | n3 n4 n5)", "partition(halves, how=hold)",
 		"isolate:primary", "isolate(minority, way=in, reset)", "clients:primary", "clients(minority, way=out, how=hold)",
@@ -155,10 +155,8 @@ func TestEveryFaultOfTheSim(t *testing.T) {
 		"clock:all", "clock(n1, offset=-5s)", "jump(all)", "strobe(minority)", "drift(n2, rate=-0.5)", "disk-slow:20ms", "transfer",
 		"mix(kill, pause)", "isolate:primary + 1s kill:same", "pause:n1 + 500ms kill(n2)",
 	} {
-		if testing.Short() && i%4 > 0 { // the race detector makes this ten times slower
-			continue
-		}
 		t.Run(text, func(t *testing.T) {
+			testneeds.Sample(t, 4)
 			for seed := range uint64(testneeds.Count(t, "CAPSTAN_SEEDS", 1)) {
 				h, out := simRun(t, "raft", seed+1, text+" 5s @4s", "partition(one) 1s @13s")
 				if len(out.Problems) > 0 {

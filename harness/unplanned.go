@@ -50,7 +50,7 @@ func (u *unplanned) close(ctx context.Context) []history.FaultDetail {
 			continue
 		}
 		if s, err := u.n.cluster.Procs.State(limit, d.Nodes[0]); err == nil && s == cluster.Running {
-			u.end(u.n.loop.Now(), d.Nodes[0], d.Nodes[0]+" runs again")
+			u.end(u.n.loop.Now(), d.Nodes[0], d.Fault, d.Nodes[0]+" runs again")
 		}
 	}
 	return u.all
@@ -61,12 +61,16 @@ const probeTimeout = 5 * time.Second
 
 func (u *unplanned) record(i cluster.Incident) {
 	at := max(0, u.n.loop.Now()-i.Ago)
+	fault := ""
+	if i.Fault != "" {
+		fault = fmt.Sprintf("%s %s(%s)", history.Unplanned, i.Fault, i.Node)
+	}
 	switch {
 	case i.Over:
-		u.end(at, i.Node, i.What)
+		u.end(at, i.Node, fault, i.What)
 	case (i.Fault == "kill" || i.Fault == "stop") && u.n.nemesis.MayHaveKilled(i.Node): // the heal of the fault says that the server had died
 	default:
-		u.begin(at, history.FaultDetail{Fault: fmt.Sprintf("%s %s(%s)", history.Unplanned, i.Fault, i.Node), Nodes: []string{i.Node}, Proof: i.What})
+		u.begin(at, history.FaultDetail{Fault: fault, Nodes: []string{i.Node}, Proof: i.What})
 	}
 }
 
@@ -83,12 +87,13 @@ func (u *unplanned) begin(at time.Duration, d history.FaultDetail) {
 	u.open, u.all = append(u.open, d), append(u.all, d)
 }
 
-// end records that everything unplanned on a node has ended.
-func (u *unplanned) end(at time.Duration, node, proof string) {
+// end records that an unplanned fault on a node has ended, or all of them if
+// `fault` is empty.
+func (u *unplanned) end(at time.Duration, node, fault, proof string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.open = slices.DeleteFunc(u.open, func(d history.FaultDetail) bool {
-		if strings.Join(d.Nodes, "") != node {
+		if strings.Join(d.Nodes, "") != node || fault != "" && d.Fault != fault {
 			return false
 		}
 		u.n.recordEventAt(at, history.Invoke, "stop", history.FaultDetail{ID: d.ID, Fault: d.Fault}, nil)
@@ -106,5 +111,5 @@ func (u *unplanned) recordPause(p pause) {
 		d = history.FaultDetail{Fault: history.Unplanned + " pause(machine)", Proof: fmt.Sprintf("the machine was suspended for %v", p.suspended.Round(time.Millisecond))}
 	}
 	u.begin(max(0, now-p.stopped), d)
-	u.end(now, "", "capstan runs again")
+	u.end(now, "", d.Fault, "capstan runs again")
 }

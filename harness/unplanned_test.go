@@ -44,6 +44,7 @@ func TestUnplannedEvents(t *testing.T) {
 			time.Sleep(time.Second)
 			report(cluster.Incident{Node: "n2", Over: true, What: "n2 was resumed"})
 			report(cluster.Incident{Node: "n3", Fault: "stop", What: "somebody removed n3"})
+			report(cluster.Incident{Node: "n3", Over: true, Fault: "pause", What: "this does not end the stop"})
 			<-ctx.Done()
 		}
 		harness.Record(t.Context(), t.Context(), config(s, &j))

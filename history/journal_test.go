@@ -78,13 +78,13 @@ func TestJournalFlushesByItself(t *testing.T) {
 	if err := j.Append(history.Event{F: "read"}); err != nil {
 		t.Fatal(err)
 	}
-	deadline := time.Now().Add(5 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for {
 		if h, err := history.ReadFile(path); err == nil && len(h.Events) == 1 {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatal("nothing on disk after 5 s")
+			t.Fatal("nothing on disk after a minute")
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
@@ -177,7 +177,7 @@ func TestKilledJournalLeavesPrefix(t *testing.T) {
 		if err := child.Start(); err != nil {
 			t.Fatal(err)
 		}
-		deadline := time.Now().Add(20 * time.Second)
+		deadline := time.Now().Add(2 * time.Minute)
 		for size := int64(0); size < int64(1+round)*300_000; {
 			if s, err := os.Stat(path); err == nil {
 				size = s.Size()

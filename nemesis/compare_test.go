@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/internal/testneeds"
 )
 
 // simulateLink simulates canaries over a link. A process on a busy machine reads its
@@ -49,7 +50,7 @@ func simulateLink(rng *rand.Rand, s cluster.Shape, wait time.Duration, count int
 // provenShare returns how often a wanted shape would count as proven on a link that
 // in truth has another shape. After the heal, `removed` is the shape of the fault.
 func provenShare(wait time.Duration, want, truth, removed cluster.Shape) float64 {
-	const runs = 100
+	runs := testneeds.Size(20, 100)
 	proven := 0
 	for seed := range uint64(runs) {
 		rng := rand.New(rand.NewPCG(seed, 5))
@@ -64,7 +65,7 @@ func provenShare(wait time.Duration, want, truth, removed cluster.Shape) float64
 			}
 		}
 	}
-	return float64(proven) / runs
+	return float64(proven) / float64(runs)
 }
 
 // TestProofsOnABusyMachine checks that faults are proven on idle and on busy

@@ -151,7 +151,7 @@ const minSecret = 4
 // of a driver. Mask also finds secrets that are encoded, for example as part of
 // a URL.
 func (e Endpoint) Mask(text string) string {
-	if !e.Secret() {
+	if text == "" || !e.Secret() {
 		return text
 	}
 	addresses, _ := e.Addresses() // if a secret cannot be read now, no text can contain it

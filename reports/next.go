@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/capstan-dev/capstan/checker"
+	"github.com/capstan-dev/capstan/checker/faults"
+	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -35,12 +37,19 @@ func chooseStep(r Run) command {
 		return command{"The violation may be rare, or fixed. More runs show which.", withPlan("run", r, "--repeat", "10")}
 	case look == looksMissed:
 		return command{"Improve the system, or change the field require of the plan. More runs show if it was chance.", withPlan("run", r, "--repeat", "5")}
+	case r.Results.Faults != nil && slices.ContainsFunc(r.Results.Faults.Windows, isIncident):
+		return command{What: "Find out what disturbed the servers without a plan. Their logs are in " + r.Dir.Nodes() + "."}
 	case len(r.Plan.Faults) == 0:
 		return command{"Run it with faults. This command lists the possible ones.", Command("capstan", "list", r.Plan.Target)}
 	case describeOutage(r.Results) != "":
 		return command{What: "Decide if your users can wait that long. If not, the system needs a faster failover, and require: {outage: 2s} in a plan tests it."}
 	}
 	return command{"Nothing to fix. Rare violations need more runs.", withPlan("hunt", r, "--for", "1h", "-o", "found")}
+}
+
+// isIncident returns true for what happened to a server without capstan's doing.
+func isIncident(w faults.Window) bool {
+	return strings.HasPrefix(w.Fault, history.Unplanned) && !strings.HasSuffix(w.Fault, "(capstan)")
 }
 
 func withPlan(verb string, r Run, flags ...string) string {

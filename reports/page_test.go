@@ -172,7 +172,7 @@ func TestPageInTheBrowser(t *testing.T) {
 		}
 	})
 	t.Run("narrow", func(t *testing.T) {
-		for _, width := range []int{400, 850} {
+		for _, width := range []int64{400, 850} {
 			p := open(t, "", testbrowser.Look{Width: width, Height: 800})
 			if wide := testbrowser.Evaluate[[]string](p, `Array.from(document.querySelectorAll("html, section, article, .command code")).filter((e) => e.scrollWidth > e.clientWidth + 1).map((e) => e.tagName + " " + e.className)`); len(wide) > 0 {
 				t.Errorf("at %d pixels, only pictures and tables may scroll, but not %q", width, wide)

@@ -14,7 +14,7 @@ import (
 func TestSearchOfAllOrders(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 8))
 	verdicts := map[bool]int{}
-	for range spectest.Histories(t) / 10 {
+	for range max(10_000, spectest.Histories(t)) / 10 {
 		ops, init := randomOps(r)
 		c := judged(t, ops, init)
 		if c.t.thinAirRead >= 0 {

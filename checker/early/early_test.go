@@ -111,7 +111,7 @@ func TestMemoryStaysFlat(t *testing.T) {
 	var judging time.Duration
 	began := time.Now()
 	const calls, keysPerSecond = 100, 200 // 20,000 operations a second
-	keys := keysPerSecond * testneeds.Count(t, "CAPSTAN_SECONDS", 40)
+	keys := keysPerSecond * testneeds.Count(t, "CAPSTAN_SECONDS", testneeds.Size(16, 40))
 	for key := range keys {
 		for i := range calls / 2 {
 			call(key, "write", i)

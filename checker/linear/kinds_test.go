@@ -16,6 +16,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/linear/spectest"
 	"github.com/capstan-dev/capstan/checker/linear"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/testneeds"
 )
 
 // simpleObject is a simple implementation of an object. apply runs an operation
@@ -478,7 +479,7 @@ func TestKindsWithLargeNumbers(t *testing.T) {
 	digits := regexp.MustCompile(`\d+`)
 	for _, name := range []string{"fifo-queue", "unordered-queue", "stack", "list", "grow-set", "multi-register"} {
 		make := simpleObjects()[name]
-		for seed := range 500 {
+		for seed := range testneeds.Size(150, 500) {
 			r := rand.New(rand.NewPCG(uint64(seed), 11))
 			h := randomHistoryOf(r, make)
 			large := &history.History{Events: slices.Clone(h.Events)}

@@ -25,10 +25,11 @@ import (
 	"github.com/capstan-dev/capstan/checker/isolation"
 	"github.com/capstan-dev/capstan/checker/simulate"
 	"github.com/capstan-dev/capstan/checker/txn"
+	"github.com/capstan-dev/capstan/internal/testneeds"
 )
 
 var (
-	valid    = flag.Int("valid", 2000, "valid transactions to judge, for each level and workload")
+	valid    = flag.Int("valid", testneeds.Size(500, 2000), "valid transactions to judge, for each level and workload")
 	campaign = flag.Uint64("campaign", 1, "seed of the campaigns")
 )
 
@@ -223,7 +224,7 @@ func TestPlanted(t *testing.T) {
 	for _, w := range workloads() {
 		found := 0
 		for _, name := range simulate.Anomalies(w) {
-			for seed := range uint64(5) {
+			for seed := range uint64(testneeds.Size(2, 5)) {
 				o := simulate.Default()
 				o.Workload, o.Transactions, o.Anomalies, o.Seed = w, int(seed)*100, []string{name}, *campaign+seed
 				text, planted := generateText(t, o, "edn")
@@ -270,7 +271,7 @@ func findsPlanted(l *txnlog.Log, out *txn.Outcome, p simulate.Planted) error {
 func TestLaws(t *testing.T) {
 	for _, w := range workloads() {
 		for i, level := range simulate.Levels() {
-			for seed := range uint64(5) {
+			for seed := range uint64(testneeds.Size(2, 5)) {
 				o := simulate.Default()
 				o.Isolation, o.Workload, o.Transactions, o.Keys, o.Seed = level, w, 60, 3, *campaign+seed*100+uint64(i)
 				laws(t, o)

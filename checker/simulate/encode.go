@@ -20,7 +20,7 @@ type Writer struct {
 // is the format of Jepsen's history.edn. "jsonl" has the same fields as JSON,
 // with one event on each line. elle-cli can read it.
 func NewWriter(w io.Writer, format string, workload Workload) (*Writer, error) {
-	out := &Writer{out: bufio.NewWriterSize(w, 1<<20), workload: workload}
+	out := &Writer{out: bufio.NewWriterSize(w, 1<<16), workload: workload}
 	switch format {
 	case "edn":
 		out.line = appendEDN

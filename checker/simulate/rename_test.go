@@ -12,6 +12,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/txn/infer/wr"
 	"github.com/capstan-dev/capstan/checker/simulate"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/testneeds"
 )
 
 // renaming gives keys and values new names, which are all different.
@@ -68,7 +69,7 @@ func (r *renaming) renameValue(t *testing.T, v json.RawMessage) json.RawMessage 
 func TestRenamedHistoriesAreJudgedAlike(t *testing.T) {
 	for _, w := range workloads() {
 		found := 0
-		for seed := range uint64(60) {
+		for seed := range uint64(testneeds.Size(20, 60)) {
 			o := simulate.Default()
 			o.Workload, o.Seed, o.Transactions, o.Keys = w, seed, 60, 4
 			o.Isolation = []string{"strict-serializable", "snapshot-isolation", "read-committed", "read-uncommitted"}[seed%4]

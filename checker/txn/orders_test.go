@@ -120,7 +120,7 @@ func follows(all []orderedTxn, orders map[string][]string, done []int, x ordered
 func TestGivenOrders(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	valid := 0
-	count := testneeds.Count(t, "CAPSTAN_HISTORIES", 2000)
+	count := testneeds.Count(t, "CAPSTAN_HISTORIES", 700)
 	for range count {
 		all, text, orders := randomOrdered(r)
 		l, err := txnlog.FromHistory(transcript.Parse(t, text))

@@ -113,7 +113,7 @@ func (w *serverWatch) handleEvent(ctx context.Context, m events.Message) {
 		delete(w.stopped, n.Name)
 		i.Over, i.What = true, fmt.Sprintf("the container of %s was started again", n.Name)
 	case events.ActionUnPause:
-		i.Over, i.What = true, fmt.Sprintf("the container of %s was resumed", n.Name)
+		i.Over, i.Fault, i.What = true, "pause", fmt.Sprintf("the container of %s was resumed", n.Name)
 	case events.ActionPause:
 		if wanted == wantRunning {
 			i.Fault, i.What = "pause", fmt.Sprintf("somebody paused the container of %s", n.Name)
@@ -194,7 +194,7 @@ func (w *serverWatch) watchProcesses(ctx context.Context) {
 			case is && !was:
 				w.report(cluster.Incident{Node: n.Name, Fault: "suspend", What: fmt.Sprintf("somebody stopped the server process of %s (SIGSTOP)", n.Name)})
 			case was && !is:
-				w.report(cluster.Incident{Node: n.Name, Over: true, What: fmt.Sprintf("the server process of %s goes on", n.Name)})
+				w.report(cluster.Incident{Node: n.Name, Over: true, Fault: "suspend", What: fmt.Sprintf("the server process of %s goes on", n.Name)})
 			}
 		}
 	}

@@ -115,10 +115,12 @@ func TestOthersDisturbRuns(t *testing.T) {
 	for i := range testneeds.Count(t, "CAPSTAN_EVENTS", 1) {
 		on, event := disturbed[rand.IntN(len(disturbed))], events[i%len(events)]
 		name := fmt.Sprintf("it-event-%d-%d", os.Getpid(), i)
-		r := startDisturbed(t, bin, name, filepath.Join(t.TempDir(), name), on.target, "--fault", "none", "--time-limit", "12s")
-		time.Sleep(time.Second + rand.N(7*time.Second))
+		r := startDisturbed(t, bin, name, filepath.Join(t.TempDir(), name), on.target, "--fault", "none", "--time-limit", "20s")
 		node := fmt.Sprintf("n%d", 1+rand.IntN(on.nodes))
-		event.do(r, r.container(node, "server"))
+		server := r.container(node, "server") // on a busy machine, each call of docker takes seconds
+		time.Sleep(time.Until(r.began.Add(time.Second + rand.N(7*time.Second))))
+		event.do(r, server)
+		t.Logf("disturbed after %v", time.Since(r.began).Round(time.Second))
 		_ = r.cmd.Wait() // the verdict is in the results
 		var res reports.Results
 		text, err := os.ReadFile(plan.Dir(r.dir).Results())

@@ -108,6 +108,7 @@ func checkTarget(t *testing.T, target, what string, words []string) {
 func TestFormerFiles(t *testing.T) {
 	for _, release := range []string{"1", "2"} {
 		t.Run(release, func(t *testing.T) {
+			t.Parallel()
 			dir := t.TempDir()
 			if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata/releases", release))); err != nil {
 				t.Fatal(err)

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"compress/gzip"
+	"flag"
 	"os"
 	"path/filepath"
 	"testing"
@@ -15,7 +16,14 @@ import (
 
 type inFolder struct{ m *testing.M }
 
-func (f inFolder) Run() int { return testneeds.InFolder(f.m) }
+func (f inFolder) Run() int {
+	// On a busy machine, each process gets a small share of the processors. Two scripts at a
+	// time would then need more than the ten minutes of `go test`.
+	if os.Getenv("CAPSTAN_REQUIRE") == "" {
+		_ = flag.Set("test.parallel", "16") // the flag exists, and the command line still overrides it
+	}
+	return testneeds.InFolder(f.m)
+}
 
 func TestMain(m *testing.M) {
 	if helper(os.Args) != nil {
@@ -31,7 +39,11 @@ func TestMain(m *testing.M) {
 // line, as users do, and check its output.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
-		Dir:  "testdata",
+		Dir: "testdata",
+		Setup: func(e *testscript.Env) error {
+			e.Setenv("GOGC", "800") // short commands otherwise spend a third of their time on it
+			return nil
+		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){"code": code, "pack": pack},
 	})
 }

@@ -63,23 +63,15 @@ func TestCallsOfThePage(t *testing.T) {
 // TestCommandsOfThePages checks all commands in the README and in the other pages. capstan must
 // accept each command. If the command runs a plan, the plan must be valid.
 func TestCommandsOfThePages(t *testing.T) {
+	pages := readPages(t)
 	t.Chdir("../..")
 	t.Setenv("DB_PASSWORD", "secret")
-	pages, err := filepath.Glob("docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	n := 0
-	for _, page := range append(pages, "README.md") {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for line := range strings.Lines(string(text)) {
-			rest, found := strings.CutPrefix(line, "capstan ")
-			if found && !strings.Contains(line, "${file:") { // files with secrets do not exist here
+	for _, p := range pages {
+		for _, line := range p.commands() {
+			if !strings.Contains(line, "${file:") && !strings.Contains(line, " orders.yaml") { // these files do not exist here
 				n++
-				tryCommand(t, page, shellWords(rest))
+				tryCommand(t, p.name, shellWords(line)[1:])
 			}
 		}
 	}

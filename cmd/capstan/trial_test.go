@@ -245,6 +245,7 @@ func runPlan(t *testing.T, p plan.Plan, name string) (reports.Run, string) {
 }
 
 func TestTrialInTheSim(t *testing.T) {
+	testneeds.Asked(t, testneeds.Long)
 	putToTrial(t, inTheSim(), testneeds.Count(t, "CAPSTAN_TRIALS", 2*len(sim.PlantedBugs())), 2, 30*time.Second)
 }
 

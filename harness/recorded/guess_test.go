@@ -12,6 +12,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/operations"
 	"github.com/capstan-dev/capstan/checker/txn"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/testneeds"
 )
 
 // TestGuessesAgree checks that the fast reader of transactions leads to the
@@ -24,7 +25,7 @@ func TestGuessesAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	path := filepath.Join(t.TempDir(), "history.jsonl")
 	guessed := map[string]int{}
-	for n := range 500 {
+	for n := range testneeds.Size(150, 500) {
 		use := r.Perm(len(steps))[:1+r.IntN(3)]
 		var file strings.Builder
 		for i := range 1 + r.IntN(4) {

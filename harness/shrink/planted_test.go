@@ -24,6 +24,7 @@ const everyday = 3
 // that show a planted bug. Then it repeats each smallest run. CAPSTAN_SHRINKS sets the number of
 // bugs. 24 bugs take half an hour.
 func TestPlantedBugs(t *testing.T) {
+	testneeds.Asked(t, testneeds.Long)
 	bugs := sim.PlantedBugs()
 	n := testneeds.Count(t, "CAPSTAN_SHRINKS", everyday)
 	for i := range min(n, len(bugs)) {

@@ -48,7 +48,7 @@ func TestAPIKeepsItsPromise(t *testing.T) {
 		}
 		for line := range strings.Lines(string(b)) {
 			line = strings.TrimSpace(line)
-			if !slices.ContainsFunc(now, func(s string) bool { return keeps(s, line) }) && !mentions(string(told), line) {
+			if !slices.Contains(now, line) && !slices.ContainsFunc(now, func(s string) bool { return keeps(s, line) }) && !mentions(string(told), line) {
 				t.Errorf("%s: gone or changed: %s\nkeep a deprecated form of it, or say in docs/upgrading.md what replaces it", list, line)
 			}
 		}

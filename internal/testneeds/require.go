@@ -13,6 +13,7 @@
 package testneeds
 
 import (
+	"hash/crc32"
 	"os"
 	"slices"
 	"strconv"
@@ -28,20 +29,39 @@ const (
 	Docker = "docker"
 	// Chromium is the browser.
 	Chromium = "chromium"
+	// Long is the time for simulations that take many seconds.
+	Long = "long"
 )
 
 // The function Asked skips the test unless CAPSTAN_REQUIRE names what the test
-// needs. The parameter `thing` is Docker or Chromium.
+// needs. The parameter `thing` is Docker, Chromium or Long.
 func Asked(t testing.TB, thing string) {
 	t.Helper()
 	for _, name := range asked() {
-		if name != Docker && name != Chromium {
-			t.Fatalf("CAPSTAN_REQUIRE names %q, want %s, %s or both", name, Docker, Chromium)
+		if name != Docker && name != Chromium && name != Long {
+			t.Fatalf("CAPSTAN_REQUIRE names %q, want some of %s, %s and %s", name, Docker, Chromium, Long)
 		}
 	}
 	if !slices.Contains(asked(), thing) {
 		t.Skipf("runs only with CAPSTAN_REQUIRE=%s", thing)
 	}
+}
+
+// Sample is for tables of slow tests. Without Long, it lets about one of n subtests
+// run, always the same ones.
+func Sample(t testing.TB, n uint32) {
+	t.Helper()
+	if crc32.ChecksumIEEE([]byte(t.Name()))%n != 0 {
+		Asked(t, Long)
+	}
+}
+
+// Size returns how many cases a test tries: `few`, or `many` with Long.
+func Size(few, many int) int {
+	if slices.Contains(asked(), Long) {
+		return many
+	}
+	return few
 }
 
 // Count returns how many cases a random test tries. This is the number in the

@@ -233,7 +233,13 @@ func seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds())
 func formatSides(all []Side) string {
 	var words []string
 	for _, s := range all {
-		words = append(words, reports.SideName(s.Name)+" "+s.String())
+		text := s.String()
+		if share := reports.Percent(s.Of()); s.N == 0 && s.Usual > 0 {
+			text = share
+		} else if !strings.HasPrefix(text, share) {
+			text = share + " (" + text + ")"
+		}
+		words = append(words, reports.SideName(s.Name)+" "+text)
 	}
 	return strings.Join(words, "; ")
 }

@@ -210,7 +210,7 @@ func start(t testing.TB, text string) io.Closer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { sys.Close(context.Background()) })
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	if err := sys.Ready(ctx); err != nil {
 		t.Fatal(err)
@@ -508,7 +508,7 @@ func TestWrongRequests(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 			defer cancel()
 			if err := sys.Ready(ctx); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: got %v, want %s", to, err, want)

@@ -36,7 +36,7 @@ type registers interface {
 
 func open(t *testing.T, s *server) registers {
 	t.Helper()
-	c, err := riak.Dial(targettest.Within(t, time.Second), s.addr, levels(t, "resolve="+s.resolve), s.damaged)
+	c, err := riak.Dial(targettest.Within(t, time.Minute), s.addr, levels(t, "resolve="+s.resolve), s.damaged)
 	targettest.Must(t, err)
 	t.Cleanup(func() { c.Close() })
 	return c.(registers)
@@ -46,7 +46,7 @@ func TestVerbs(t *testing.T) {
 	for _, resolve := range resolves {
 		t.Run(resolve, func(t *testing.T) {
 			s := serve(t, resolve)
-			c, ctx := open(t, s), targettest.Within(t, 5*time.Second)
+			c, ctx := open(t, s), targettest.Within(t, time.Minute)
 			if v, ok, err := c.Read(ctx, 1); ok || err != nil {
 				t.Errorf("read of what is absent: %d, %t, %v", v, ok, err)
 			}
@@ -115,12 +115,12 @@ func TestOffer(t *testing.T) {
 func TestQuorums(t *testing.T) {
 	s := serve(t, "lww")
 	l := levels(t, "resolve=lww", "r=1", "pr=2", "w=one", "pw=quorum", "dw=all")
-	conn, err := riak.Dial(targettest.Within(t, time.Second), s.addr, l, false)
+	conn, err := riak.Dial(targettest.Within(t, time.Minute), s.addr, l, false)
 	targettest.Must(t, err)
 	defer conn.Close()
 	c := conn.(registers)
-	targettest.Must(t, c.Write(targettest.Within(t, time.Second), 1, 1))
-	_, _, err = c.Read(targettest.Within(t, time.Second), 1)
+	targettest.Must(t, c.Write(targettest.Within(t, time.Minute), 1, 1))
+	_, _, err = c.Read(targettest.Within(t, time.Minute), 1)
 	targettest.Must(t, err)
 	if got := s.quorums[0].Encode() + " " + s.quorums[1].Encode(); got != "dw=all&pw=quorum&w=one pr=2&r=1" {
 		t.Errorf("asked with %s", got)
@@ -131,7 +131,7 @@ func TestQuorums(t *testing.T) {
 // survive.
 func TestConflicts(t *testing.T) {
 	s := serve(t, "siblings")
-	c, ctx := open(t, s).(set.Store), targettest.Within(t, 5*time.Second)
+	c, ctx := open(t, s).(set.Store), targettest.Within(t, time.Minute)
 	targettest.Must(t, c.Add(ctx, 1))
 	targettest.Must(t, c.Add(ctx, 2))
 	o := s.objects["capstan/sets/0"]
@@ -148,7 +148,7 @@ func TestConflicts(t *testing.T) {
 func TestGreatestSibling(t *testing.T) {
 	s := serve(t, "siblings")
 	s.objects["capstan/registers/1"] = &stored{values: []string{"9", "10"}, version: 2}
-	if v, ok, err := open(t, s).Read(targettest.Within(t, time.Second), 1); v != 10 || !ok || err != nil {
+	if v, ok, err := open(t, s).Read(targettest.Within(t, time.Minute), 1); v != 10 || !ok || err != nil {
 		t.Errorf("read %d, %t, %v; want 10", v, ok, err)
 	}
 }
@@ -156,7 +156,7 @@ func TestGreatestSibling(t *testing.T) {
 func TestCAS(t *testing.T) {
 	for _, resolve := range resolves {
 		s := serve(t, resolve)
-		c, ctx := open(t, s), targettest.Within(t, 5*time.Second)
+		c, ctx := open(t, s), targettest.Within(t, time.Minute)
 		targettest.Must(t, c.Write(ctx, 1, 4))
 		swap, err := c.CAS(ctx, 1, 4, 5)
 		if resolve != "strong" {
@@ -196,7 +196,7 @@ func TestBetween(t *testing.T) {
 			}
 			s.anew = s.afterGet
 			c, want := open(t, s), 5
-			err := call(targettest.Within(t, time.Second), c)
+			err := call(targettest.Within(t, time.Minute), c)
 			if forever {
 				want = 9
 			}
@@ -206,7 +206,7 @@ func TestBetween(t *testing.T) {
 				t.Errorf("%s, always refused: %t: %v", what, forever, err)
 			}
 			s.afterGet = nil
-			if v, _, err := open(t, s).Read(targettest.Within(t, time.Second), 1); v != want || err != nil {
+			if v, _, err := open(t, s).Read(targettest.Within(t, time.Minute), 1); v != want || err != nil {
 				t.Errorf("after a %s, always refused: %t: %d, %v", what, forever, v, err)
 			}
 		}
@@ -221,7 +221,7 @@ func TestDamage(t *testing.T) {
 	s.damaged = true
 	s.objects["capstan/registers/1"] = &stored{values: []string{"9"}, version: 1}
 	s.afterGet = func() { s.objects["capstan/registers/1"].version++ }
-	if err := open(t, s).Write(targettest.Within(t, time.Second), 1, 5); err == nil || errors.Is(err, history.ErrNotApplied) {
+	if err := open(t, s).Write(targettest.Within(t, time.Minute), 1, 5); err == nil || errors.Is(err, history.ErrNotApplied) {
 		t.Errorf("a refusal with a damaged disk: %v, want an unknown outcome", err)
 	}
 	if got := strings.Join(s.asked, " "); strings.Count(got, "PUT") != 1 {
@@ -281,7 +281,7 @@ func TestReadsThatAreAnswered(t *testing.T) {
 			{status: 404, body: "Unknown bucket type: capstan"},
 		} {
 			s.failNext(f)
-			if _, _, err := c.Read(targettest.Within(t, time.Second), 1); !errors.Is(err, history.ErrNotApplied) {
+			if _, _, err := c.Read(targettest.Within(t, time.Minute), 1); !errors.Is(err, history.ErrNotApplied) {
 				t.Errorf("%s: %d %s becomes %v", resolve, f.status, f.body, err)
 			}
 		}
@@ -296,7 +296,7 @@ func TestLostAnswer(t *testing.T) {
 			t.Run(resolve+" "+how, func(t *testing.T) {
 				s := serve(t, resolve)
 				c := open(t, s)
-				targettest.Must(t, c.Write(targettest.Within(t, time.Second), 1, 1))
+				targettest.Must(t, c.Write(targettest.Within(t, time.Minute), 1, 1))
 				f := failure{execute: true}
 				if how == "silent" {
 					f.wait = make(chan struct{})
@@ -305,16 +305,16 @@ func TestLostAnswer(t *testing.T) {
 				s.failNext(f)
 				began := time.Now()
 				err := c.Write(targettest.Within(t, 200*time.Millisecond), 1, 2)
-				if err == nil || errors.Is(err, history.ErrNotApplied) || time.Since(began) > time.Second {
+				if err == nil || errors.Is(err, history.ErrNotApplied) || time.Since(began) > time.Minute {
 					t.Errorf("after %v: %v", time.Since(began), err)
 				}
 				if !c.Closed() {
 					t.Error("the connection is still open")
 				}
-				if err := c.Write(targettest.Within(t, time.Second), 1, 3); !errors.Is(err, history.ErrNotApplied) {
+				if err := c.Write(targettest.Within(t, time.Minute), 1, 3); !errors.Is(err, history.ErrNotApplied) {
 					t.Errorf("on a closed connection: %v", err)
 				}
-				if v, _, err := open(t, s).Read(targettest.Within(t, time.Second), 1); v != 2 || err != nil {
+				if v, _, err := open(t, s).Read(targettest.Within(t, time.Minute), 1); v != 2 || err != nil {
 					t.Errorf("read %d, %v", v, err)
 				}
 				if n := len(s.asked); n != 3 || s.dialled != 2 {

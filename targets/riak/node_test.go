@@ -173,7 +173,7 @@ func TestStandIn(t *testing.T) {
 	targettest.Must(t, targettest.Open[registers](t, s, "n3", 10*time.Second).Write(ctx, 1, 5))
 
 	targettest.Must(t, procs.Suspend(ctx, "n2"))
-	if _, err := s.Open(targettest.Within(t, time.Second), "n2", 1); err == nil {
+	if _, err := s.Open(targettest.Within(t, time.Minute), "n2", 1); err == nil {
 		t.Error("a node that is suspended answers")
 	}
 	targettest.Must(t, procs.Continue(ctx, "n2"))

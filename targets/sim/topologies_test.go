@@ -37,6 +37,7 @@ func TestHealthyIsNeverAccused(t *testing.T) {
 		for _, fault := range []string{"none", "partition:primary", "partition:halves", "kill:primary", "kill:all", "kill:majority", "pause:primary", "pause:majority", "clock:one"} {
 			for _, verb := range []string{"register", "set", "counter"} {
 				t.Run(fmt.Sprint(topology, "/", verb, "/", fault), func(t *testing.T) {
+					testneeds.Sample(t, 8)
 					t.Parallel()
 					n := testneeds.Count(t, "CAPSTAN_SEEDS", 1)
 					if hits := caught(t, small(topology, verb, fault, nil), n); hits > 0 {
@@ -52,6 +53,7 @@ func TestHealthyIsNeverAccused(t *testing.T) {
 // but without the bugs. There must be no violations. So the violations in those
 // tests come from the bugs, and not from a weak topology.
 func TestBugsAreTheCause(t *testing.T) {
+	testneeds.Asked(t, testneeds.Long)
 	for _, b := range PlantedBugs() {
 		t.Run(fmt.Sprint(b.Topology, "/", b.Workload, "/", b.Fault), func(t *testing.T) {
 			n := testneeds.Count(t, "CAPSTAN_SEEDS", 1)
@@ -91,6 +93,7 @@ func TestAsyncIsCaught(t *testing.T) {
 func TestBugsAreCaught(t *testing.T) {
 	for _, b := range PlantedBugs() {
 		t.Run(b.Topology+"/"+b.Name, func(t *testing.T) {
+			testneeds.Sample(t, 3)
 			t.Parallel()
 			n := testneeds.Count(t, "CAPSTAN_SEEDS", 1)
 			sc := small(b.Topology, b.Workload, b.Fault, map[string]string{"bug": b.Name})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/testneeds"
 )
 
 const (
@@ -112,9 +113,10 @@ func TestSimulated(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for bug, least := range map[string]int{"": 0, "lost update": 300, "stale read": 300, "torn read": 300} {
+	n := testneeds.Size(200, 1000)
+	for _, bug := range []string{"", "lost update", "stale read", "torn read"} {
 		found := 0
-		for seed := range uint64(1000) {
+		for seed := range uint64(n) {
 			res := checker.Run(t.Context(), m, simulate(seed, bug))
 			if res.Verdict == checker.Invalid {
 				found++
@@ -123,9 +125,9 @@ func TestSimulated(t *testing.T) {
 				t.Fatalf("seed %d: %v: %s", seed, res.Verdict, res.Reason)
 			}
 		}
-		if found < least {
-			t.Errorf("%s: found in %d of 1000 histories", bug, found)
+		if bug != "" && found < n*3/10 {
+			t.Errorf("%s: found in %d of %d histories", bug, found, n)
 		}
-		t.Logf("%q: found in %d of 1000 histories", bug, found)
+		t.Logf("%q: found in %d of %d histories", bug, found, n)
 	}
 }

@@ -199,7 +199,7 @@ func TestCrashedRelease(t *testing.T) {
 func TestFrontier(t *testing.T) {
 	s, r := subject(lock.Mutex()), rand.New(rand.NewPCG(5, 7))
 	seen, sizes := 0, [2]int{}
-	for range spectest.Histories(t) / 5 {
+	for range max(10_000, spectest.Histories(t)) / 5 {
 		ops := s.Draw(r)
 		f := s.Decide(ops)
 		if f.Outcome != spec.Illegal || f.Frontier == 0 {

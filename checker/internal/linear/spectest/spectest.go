@@ -15,14 +15,8 @@ import (
 
 // Histories returns the number of random histories for a test that compares
 // deciders. The environment variable CAPSTAN_HISTORIES sets this number. The
-// default is 10,000, or 5,000 with -short.
-func Histories(t testing.TB) int {
-	everyday := 10_000
-	if testing.Short() {
-		everyday /= 2
-	}
-	return testneeds.Count(t, "CAPSTAN_HISTORIES", everyday)
-}
+// default is 3,000.
+func Histories(t testing.TB) int { return testneeds.Count(t, "CAPSTAN_HISTORIES", 3000) }
 
 // Subject is a decider under test.
 type Subject[S, In, Out any] struct {

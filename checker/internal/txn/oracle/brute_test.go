@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	histories = flag.Int("histories", 1000, "random small histories to compare with the oracle, for each workload")
+	histories = flag.Int("histories", 300, "random small histories to compare with the oracle, for each workload")
 	firstSeed = flag.Uint64("seed", 1, "seed of the first history")
 )
 

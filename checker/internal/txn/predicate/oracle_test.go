@@ -12,10 +12,11 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/txn/predicate"
 	"github.com/capstan-dev/capstan/checker/isolation"
 	"github.com/capstan-dev/capstan/checker/txn"
+	"github.com/capstan-dev/capstan/internal/testneeds"
 )
 
 var (
-	histories = flag.Int("histories", 5000, "random small histories to compare with the definitions")
+	histories = flag.Int("histories", testneeds.Size(1500, 5000), "random small histories to compare with the definitions")
 	firstSeed = flag.Uint64("seed", 1, "seed of the first history")
 )
 

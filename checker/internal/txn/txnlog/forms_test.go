@@ -180,7 +180,7 @@ func times(l *txnlog.Log) string {
 // too and return the same log.
 func TestFastAndGeneralReaderAgree(t *testing.T) {
 	taken, refused := 0, 0
-	for seed := range uint64(spectest.Histories(t) / 10) {
+	for seed := range uint64(max(10_000, spectest.Histories(t)) / 10) {
 		w := &writer{Rand: rand.New(rand.NewPCG(seed, 1)), json: seed%2 == 0}
 		text := w.writeHistory(seed%4 < 2)
 		read := history.ReadEDN

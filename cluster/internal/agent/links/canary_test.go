@@ -42,7 +42,7 @@ func TestStations(t *testing.T) {
 	defer b.Close()
 	port := b.conns[0].LocalAddr().(interface{ AddrPort() netip.AddrPort }).AddrPort().Port()
 	a.Send(CanaryBatch{Nonce: "x", Targets: b.Addrs(), Count: 50, Millis: 50}, int(port), t.Context().Done())
-	for end := time.Now().Add(5 * time.Second); ; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
 		as := b.Arrivals("x")
 		if len(as) == 1 && as[0].Arrived == 50 {
 			if q := as[0]; q.From != "a" || q.V6 || q.Duplicates+q.Reordered+q.Corrupted != 0 || q.Min <= 0 || q.P50 < q.Min || q.Max < q.P99 || q.Last-q.First < 40e6 {
