@@ -504,7 +504,7 @@ func TestSlowSystemGetsMoreTime(t *testing.T) {
 	}{
 		"fast enough":      {100 * time.Millisecond, 400, 10 * time.Second},
 		"until 100 are ok": {500 * time.Millisecond, 100, 13 * time.Second},
-		"twice the time":   {999 * time.Millisecond, 84, 22 * time.Second},
+		"twice the time":   {999 * time.Millisecond, 84, 21 * time.Second},
 		"answers nothing":  {time.Hour, 0, 11 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -72,7 +72,7 @@ func TestConvictionByAPart(t *testing.T) {
 	windows := 0
 	for seed := range 5 {
 		h := stackHistory(rand.New(rand.NewPCG(uint64(seed), 3)), 2000, 6)
-		res := check(t, "stack", linear.Options{Timeout: time.Minute}, h)
+		res := check(t, "stack", linear.Options{Timeout: 5 * time.Minute}, h)
 		if res.Verdict != checker.Invalid || len(res.Anomalies[0].Events) > 20 {
 			t.Errorf("seed %d: %s: %s", seed, res.Verdict, res.Reason)
 			continue

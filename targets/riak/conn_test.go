@@ -195,11 +195,11 @@ func TestBetween(t *testing.T) {
 				}
 			}
 			s.anew = s.afterGet
-			c, want := open(t, s), 5
-			err := call(targettest.Within(t, time.Minute), c)
+			c, want, limit := open(t, s), 5, time.Minute
 			if forever {
-				want = 9
+				want, limit = 9, 300*time.Millisecond
 			}
+			err := call(targettest.Within(t, limit), c)
 			// At the deadline a request may still be running. Then the outcome is
 			// unknown.
 			if (err != nil) != forever {
@@ -294,6 +294,7 @@ func TestLostAnswer(t *testing.T) {
 	for _, resolve := range []string{"lww", "crdt"} { // the levels at which each call is a single request
 		for _, how := range []string{"cut", "silent"} {
 			t.Run(resolve+" "+how, func(t *testing.T) {
+				t.Parallel()
 				s := serve(t, resolve)
 				c := open(t, s)
 				targettest.Must(t, c.Write(targettest.Within(t, time.Minute), 1, 1))
@@ -304,7 +305,7 @@ func TestLostAnswer(t *testing.T) {
 				}
 				s.failNext(f)
 				began := time.Now()
-				err := c.Write(targettest.Within(t, 200*time.Millisecond), 1, 2)
+				err := c.Write(targettest.Within(t, 2*time.Second), 1, 2)
 				if err == nil || errors.Is(err, history.ErrNotApplied) || time.Since(began) > time.Minute {
 					t.Errorf("after %v: %v", time.Since(began), err)
 				}

@@ -110,7 +110,7 @@ func TestSameSeedSameHistory(t *testing.T) {
 	for _, topology := range []string{"async", "sync", "raft", "quorum", "lww"} {
 		for _, fault := range []string{"partition:halves", "kill:majority"} {
 			sc := small(topology, "register", fault, nil)
-			sc.seed = 3
+			sc.seed, sc.clients = 3, 3
 			a, b := drive(t, sc), drive(t, sc)
 			if a.logs != b.logs || a.events != b.events || !reflect.DeepEqual(a.ops, b.ops) {
 				t.Errorf("%s under %s: the same seed gave two histories", topology, fault)
