@@ -473,7 +473,7 @@ func (b *Reconciler) enterProcessState(ctx context.Context, node string, want Pr
 	return nil
 }
 
-// HealAll removes all contributions and resets the cluster, even parts that no
+// HealAll removes all desired states and resets the cluster, even parts that no
 // fault has changed. HealAll continues after errors, and returns all of them.
 func (b *Reconciler) HealAll(ctx context.Context) error {
 	held := []area{areaLinks, areaProcs, areaClocks, areaDisks, areaLimits}
@@ -482,7 +482,10 @@ func (b *Reconciler) HealAll(ctx context.Context) error {
 	}
 	defer b.unlockAreas(held)
 	b.mu.Lock()
-	clear(b.contributions)
+	for owner, s := range b.contributions {
+		// If the reset fails, a later heal of this owner must know what to repair and to measure.
+		b.contributions[owner] = &contribution{touched: s.touched}
+	}
 	clear(b.processStates)
 	clear(b.limitPending)
 	b.mu.Unlock()
