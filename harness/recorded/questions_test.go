@@ -1,0 +1,67 @@
+package recorded_test
+
+import (
+	"fmt"
+	"runtime/debug"
+	"strings"
+	"testing"
+
+	"github.com/capstan-dev/capstan/harness/recorded"
+)
+
+// TestRareQuestions has histories that are only wrong if they mean what capstan first assumes.
+// A call is "OPERATION KEY VALUE", and the calls do not overlap.
+func TestRareQuestions(t *testing.T) {
+	type options = recorded.Options
+	for _, c := range []struct {
+		calls         string
+		o             options
+		verdict, says string
+	}{
+		{`add "k" 1; add "k" 2; read "k" 2`, options{}, "unknown", "add-and-get"},
+		{`read 3 42; write 3 7`, options{}, "unknown", `--init '{"3":42}'`},
+		{`pop - 2; pop - 1`, options{Model: "stack"}, "unknown", "[1,2]"},
+		{`pop - 2; pop - 1`, options{Model: "stack", Init: "[1,2]"}, "valid", ""},
+		{`pop - 1; pop - 2`, options{Model: "stack", Init: "[1,2]"}, "invalid", ""},
+		{`txn - [["r",3,5]]; txn - [["w",3,6]]`, options{}, "unknown", `--init '{"3":5}'`},
+		{`txn - [["r",3,5]]; txn - [["r",3,4]]; txn - [["w",3,6]]`, options{}, "invalid", ""},
+		{`txn - [["r",3,[5]]]; txn - [["append",3,6]]`, options{}, "unknown", `--init '{"3":[5]}'`},
+		{`txn - [["r",3,[5]]]; txn - [["r",3,[4]]]; txn - [["append",3,6]]`, options{}, "invalid", ""},
+		{`txn - [["add",3,6]]; txn - [["r",3,[6,5]]]`, options{Init: `{"3":[5]}`}, "valid", ""},
+		{`txn - [["add",3,6]]; txn - [["r",3,[6]]]`, options{Init: `{"3":[5]}`}, "unknown", "began with [5]"},
+	} {
+		text := ""
+		for i, call := range strings.Split(c.calls, ";") {
+			f := strings.Fields(call)
+			text += fmt.Sprintf(`{"client":"p","op":%q,"key":%s,"value":%s,"start":%d,"end":%d,"status":"ok"}`+"\n", f[0], f[1], f[2], 2*i+1, 2*i+2)
+		}
+		if verdict, said := judge(t, strings.ReplaceAll(text, `"key":-,`, ""), c.o); verdict != c.verdict || !strings.Contains(said, c.says) {
+			t.Errorf("%s: %s, want %s and %q\n%s", c.calls, verdict, c.verdict, c.says, said)
+		}
+	}
+}
+
+func TestModelsThatNeedProcesses(t *testing.T) {
+	for _, c := range []struct{ model, level, op, want string }{
+		{"mutex", "", "acquire", "valid"},
+		{"owner-aware-mutex", "", "acquire", "unknown"},
+		{"reentrant-mutex", "", "acquire", "unknown"},
+		{"register", "linearizable", "write", "valid"},
+		{"register", "sequential", "write", "unknown"},
+	} {
+		text := fmt.Sprintf("{:type :invoke, :f :%s, :value 1}\n{:type :ok, :f :%[1]s, :value 1}", c.op)
+		verdict, said := judge(t, text, recorded.Options{Model: c.model, Consistency: c.level})
+		if verdict != c.want || verdict == "unknown" && !strings.Contains(said, "name their process") {
+			t.Errorf("%v: %s, %s", c, verdict, said)
+		}
+	}
+}
+
+func TestGarbageCollectorIsRestored(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(123))
+	limit := debug.SetMemoryLimit(-1)
+	judge(t, "{:process 0, :type :ok, :f :txn, :value [[:append :x 1]]}", recorded.Options{Model: "list-append"})
+	if percent, now := debug.SetGCPercent(123), debug.SetMemoryLimit(-1); percent != 123 || now != limit {
+		t.Errorf("%d %%, and a limit of %d", percent, now)
+	}
+}
