@@ -1,0 +1,41 @@
+package txn_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/capstan-dev/capstan/checker"
+	"github.com/capstan-dev/capstan/checker/txn"
+	"github.com/capstan-dev/capstan/internal/transcript"
+)
+
+// TestEachUnseenAppend has many appends to x that no read returns. One of their transactions also
+// appends to y. A reader sees this, but not the append to x. The places of the two
+// transactions must not matter.
+func TestEachUnseenAppend(t *testing.T) {
+	c, err := txn.NewListAppend("serializable")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const writers = 10
+	for _, reader := range []int{0, writers / 2, writers} {
+		for seen := range writers {
+			var all []string
+			for w := range writers {
+				all = append(all, fmt.Sprintf(`["append","x",%d]`, w))
+			}
+			all[seen] += `,["append","y",1]`
+			var calls, answers string
+			for p, steps := range slices.Insert(all, reader, `["r","x",[]],["r","y",[1]]`) {
+				calls += fmt.Sprintf("%d invoke txn [%s]\n", p, steps)
+				answers += fmt.Sprintf("%d ok txn [%s]\n", p, steps)
+			}
+			res := checker.Run(t.Context(), c, transcript.Parse(t, calls+answers))
+			if res.Verdict != checker.Invalid || !strings.Contains(transcript.Kinds(res), "G-single-item") {
+				t.Errorf("reader %d, writer %d: %v, %s", reader, seen, res.Verdict, res.Reason)
+			}
+		}
+	}
+}
