@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/plan"
 )
 
 // TestBoundsOfLatencies has measurements on both sides of each limit of a proof.
@@ -81,5 +82,22 @@ func TestBoundOfRhythm(t *testing.T) {
 	r.Until--
 	if err := r.Check(2); err == nil || !strings.Contains(err.Error(), "until 34s") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestTriggersAreSortedLast(t *testing.T) {
+	s := Schedule{{On: plan.Trigger{Event: plan.LeaderChange}}, {At: 2}, {At: 1}}
+	if s.Sort(); s[0].At != 1 || s[1].At != 2 {
+		t.Errorf("the steps start at %v, %v and %v", s[0].At, s[1].At, s[2].At)
+	}
+}
+
+// TestMemoryLimitOfANewServer checks a server whose usual limits were never measured.
+func TestMemoryLimitOfANewServer(t *testing.T) {
+	for limit, want := range map[int64]int{0: 1, 1: 0} {
+		p := prover{b: &Reconciler{}}
+		if p.checkLimits("n1", cluster.Limits{Headroom: 1}, cluster.Usage{MemoryLimit: limit}, false); len(p.problems) != want {
+			t.Errorf("limit %d: %q", limit, p.problems)
+		}
 	}
 }

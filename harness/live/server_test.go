@@ -52,7 +52,7 @@ type stage struct {
 
 	mu     sync.Mutex
 	states map[string]cluster.State
-	broken string // the action that fails
+	broken string // the action that fails; with "lease", a start reports that an agent had healed its node
 	said   []string
 }
 
@@ -117,6 +117,9 @@ func (s *stage) breaks(action string) {
 func (s *stage) try(action string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.broken == "lease" && action == "start" {
+		return cluster.ErrLapsed
+	}
 	if s.broken == action {
 		return errors.New(action + " is broken")
 	}
@@ -366,4 +369,16 @@ func TestUnprovenOutcomes(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
+}
+
+// TestLapseIsNoFailure checks a reset that finds that an agent had healed its node by itself.
+func TestLapseIsNoFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := serve(t)
+		s.wantError(s.Kill(t.Context(), "n1"), "")
+		s.breaks("lease")
+		s.wantError(s.client.HealAll(t.Context()), "")
+		s.wantError(s.client.Down(t.Context()), "")
+		s.wantEnd("", "1s renew\n1s revive n1: "+cluster.ErrLapsed.Error()+"\n1s down")
+	})
 }

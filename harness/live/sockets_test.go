@@ -45,3 +45,18 @@ func TestSocketOfDeadProcess(t *testing.T) {
 		t.Errorf("the socket is still there: %v", err)
 	}
 }
+
+func TestOpenRuntimeFolderIsNotUsed(t *testing.T) {
+	dir, open := runtimeFolder(t), t.TempDir()
+	must(t, os.Chmod(open, 0o777))
+	t.Setenv("XDG_RUNTIME_DIR", open)
+	l, err := live.Listen(t.Context(), "mine")
+	must(t, err)
+	defer l.Close()
+	used := filepath.Dir(l.Addr().String())
+	info, err := os.Stat(used)
+	must(t, err)
+	if filepath.Dir(used) != dir || info.Mode().Perm() != 0o700 {
+		t.Errorf("the socket is in %s, with the mode %v", used, info.Mode())
+	}
+}

@@ -19,6 +19,9 @@ func TestRareQuestions(t *testing.T) {
 		verdict, says string
 	}{
 		{`add "k" 1; add "k" 2; read "k" 2`, options{}, "unknown", "add-and-get"},
+		{`write - 1; read - null`, options{Model: "cas-register", Nil: "wildcard"}, "valid", "ignored 1 read of nil"},
+		{`write - 1; read - null`, options{Model: "register", Nil: "wildcard"}, "valid", "ignored 1 read of nil"},
+		{`add - 5; read - 1; add - 5; read - 3`, options{}, "invalid", "a sum of 5"},
 		{`read 3 42; write 3 7`, options{}, "unknown", `--init '{"3":42}'`},
 		{`pop - 2; pop - 1`, options{Model: "stack"}, "unknown", "[1,2]"},
 		{`pop - 2; pop - 1`, options{Model: "stack", Init: "[1,2]"}, "valid", ""},
