@@ -233,7 +233,13 @@ func seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds())
 func formatSides(all []Side) string {
 	var words []string
 	for _, s := range all {
-		words = append(words, reports.SideName(s.Name)+" "+s.String())
+		text := s.String()
+		if share := reports.Percent(s.Of()); s.N == 0 && s.Usual > 0 {
+			text = share
+		} else if !strings.HasPrefix(text, share) {
+			text = share + " (" + text + ")"
+		}
+		words = append(words, reports.SideName(s.Name)+" "+text)
 	}
 	return strings.Join(words, "; ")
 }
@@ -331,7 +337,7 @@ func testcase(r Run, strict bool) junit.Case {
 	words := []string{kind, r.Expected, r.Found, r.Reason, r.Err}
 	if len(r.Missed) > 0 && !r.Surprising() {
 		kind = "requirement not met"
-		words = append(slices.Concat([]string{kind}, r.Missed), words...)
+		words = slices.Concat([]string{kind + ": " + r.Missed[0]}, r.Missed[1:], []string{r.Found, r.Reason, r.Err})
 	}
 	text := reports.Clean(strings.Join(slices.DeleteFunc(words, func(s string) bool { return s == "" }), "; "))
 	switch {
