@@ -26,7 +26,7 @@ func TestWhatEndsAStatedPromise(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := Experiment{Workload: set.New(set.Options{}), Schedule: nemesis.Schedule{step}}
+	s := Experiment{Workload: set.New(set.Options{}), Schedule: nemesis.Schedule{step}, Topology: targets.Topology{External: true}}
 	var former plan.Info
 	if recordValidPromise(&former, s, withdrawing{}, nil); former.Claim != "sequential" {
 		t.Errorf("a system with the method Claim promises %q", former.Claim)

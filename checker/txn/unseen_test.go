@@ -39,3 +39,18 @@ func TestEachUnseenAppend(t *testing.T) {
 		}
 	}
 }
+
+// TestReaderWithAnUnseenAppend checks that a transaction does not depend on itself.
+func TestReaderWithAnUnseenAppend(t *testing.T) {
+	c, err := txn.NewListAppend("serializable")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := `0 ok txn [["r","x",[]],["append","x",0]]`
+	for w := 1; w < 10; w++ {
+		text += fmt.Sprintf("\n"+`%d ok txn [["append","x",%[1]d]]`, w)
+	}
+	if res := checker.Run(t.Context(), c, transcript.Parse(t, text)); res.Verdict != checker.Valid {
+		t.Errorf("%v: %s", res.Verdict, res.Reason)
+	}
+}

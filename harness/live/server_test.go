@@ -52,7 +52,9 @@ type stage struct {
 
 	mu     sync.Mutex
 	states map[string]cluster.State
-	broken string // the action that fails; with "lease", a start reports that an agent had healed its node
+	// broken is the action that fails. With "lease", a start reports that an agent had healed its
+	// node. With "effect", actions succeed but change nothing.
+	broken string
 	said   []string
 }
 
@@ -133,7 +135,9 @@ func (s *stage) change(action, node string, to cluster.State) error {
 	time.Sleep(time.Second)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.states[node] = to
+	if s.broken != "effect" {
+		s.states[node] = to
+	}
 	return nil
 }
 
@@ -380,5 +384,22 @@ func TestLapseIsNoFailure(t *testing.T) {
 		s.wantError(s.client.HealAll(t.Context()), "")
 		s.wantError(s.client.Down(t.Context()), "")
 		s.wantEnd("", "1s renew\n1s revive n1: "+cluster.ErrLapsed.Error()+"\n1s down")
+	})
+}
+
+func TestUnprovenHealLeavesTheFault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, ctx := serve(t), t.Context()
+		s.answer(s.client.Add(ctx, "kill:n1"))
+		s.breaks("effect")
+		if f, err := s.client.Heal(ctx, 1); err != nil || f.Err != "" || f.Proven {
+			t.Errorf("heal: %+v, %v", f, err)
+		}
+		if st, err := s.client.Status(ctx); err != nil || len(st.Faults) != 1 {
+			t.Errorf("status: %+v, %v", st, err)
+		}
+		s.breaks("")
+		s.wantError(s.client.Down(ctx), "")
+		s.wantError(<-s.served, "")
 	})
 }
