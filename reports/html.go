@@ -160,8 +160,10 @@ func makePage(r Run) (*page, error) {
 	p.Lost = lostInShort(r.Results)
 	p.Windows = windowRows(windows, r.Results.Faults)
 	p.FaultsInShort = faultsInShort(r)
-	// These two matter only if they found something.
-	p.Sections = slices.DeleteFunc(sections(r.Results), func(s section) bool { return s.ID == "convergence" && r.Results.Convergence.Diverged == 0 })
+	// The page leaves out convergence and strength where they were checked and are fine.
+	p.Sections = slices.DeleteFunc(sections(r.Results), func(s section) bool {
+		return s.ID == "convergence" && r.Results.Convergence.Converged == r.Results.Convergence.Keys
+	})
 	p.Checks = slices.DeleteFunc(slices.Clone(r.Results.Checks), func(c checker.Result) bool { return c.Name == "strength" && c.Verdict == checker.Valid })
 	p.Errors, p.MoreErrors = groupErrors(ops)
 	p.Facts = facts(r)

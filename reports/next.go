@@ -26,7 +26,7 @@ func chooseStep(r Run) command {
 	case r.Info.Recorded != nil && look == looksBroken:
 		return command{What: "Look up the operations of the first witness in the logs of the system."}
 	case r.Info.Recorded != nil && look == looksClean:
-		return command{What: "Nothing to fix."}
+		return command{What: "This history shows no defect. Rare violations need more histories."}
 	case look == looksBroken:
 		return command{"This is a defect. Find the smallest run that shows it, and give its report to the system's developers.", Shrink(r)}
 	case look == looksAllowed:
@@ -40,11 +40,11 @@ func chooseStep(r Run) command {
 	case r.Results.Faults != nil && slices.ContainsFunc(r.Results.Faults.Windows, isIncident):
 		return command{What: "Find out what disturbed the servers without a plan. Their logs are in " + r.Dir.Nodes() + "."}
 	case len(r.Plan.Faults) == 0:
-		return command{"Run it with faults. This command lists the possible ones.", Command("capstan", "list", r.Plan.Target)}
+		return command{"Run it with faults.", Command("capstan", "list", r.Plan.Target)}
 	case describeOutage(r.Results) != "":
 		return command{What: "Decide if your users can wait that long. If not, the system needs a faster failover, and require: {outage: 2s} in a plan tests it."}
 	}
-	return command{"Nothing to fix. Rare violations need more runs.", withPlan("hunt", r, "--for", "1h", "-o", "found")}
+	return command{"This run shows no defect. Rare violations need more runs.", withPlan("hunt", r, "--for", "1h", "-o", "found")}
 }
 
 // isIncident returns true for what happened to a server without capstan's doing.
@@ -70,7 +70,7 @@ func avoidViolation(r Run) command {
 		for _, level := range assignments(s.Level) {
 			words = append(words, "--level", level)
 		}
-		return command{fmt.Sprintf(lead+"use %s, which promises %s. No level of %s does.", s.Target, describeModel(s.Claim), r.Plan.Target), Command(words...)}
+		return command{fmt.Sprintf(lead+"use %s, which promises %s. No level of %s does. The other topology may be less available, or have no failover.", s.Target, describeModel(s.Claim), r.Plan.Target), Command(words...)}
 	case r.Info.ClaimWithdrawn != "":
 		return command{What: "To test the promise, run it again without what has ended the promise."}
 	case plan.IsFileName(r.Plan.Target):
