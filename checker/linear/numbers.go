@@ -149,7 +149,9 @@ func openVersions(k *keyCalls) (problem, error) {
 		case !in.Write && jsonvalue.IsNull(c.out):
 			return in, initial, true, nil
 		case pair && jsonvalue.IsNull(version) && !in.Write:
-			out = initial
+			if out = initial; !jsonvalue.IsNull(val) && values.NumberOf(val) != initial.V {
+				return in, out, false, c.resultError("[version, value]; only the initial value has no version")
+			}
 		case !pair:
 			return in, out, false, c.resultError("[version, value]")
 		default:
