@@ -112,12 +112,12 @@
 // processes. There are two exceptions:
 //
 //   - sequential is always decided if there is only one key. For several keys,
-//     the problem is NP-complete. To refute the model, the package infers which
-//     operations must come before other operations, until there is a cycle
-//     (saturation: Zennou, Bouajjani, Enea, Erradi, Gradual consistency
-//     checking, CAV 2019). To confirm the model, it searches for an order of
-//     all operations, and verifies this order. If the steps of the search run
-//     out, the model is undecided.
+//     the problem is NP-complete. Each operation becomes a transaction of one
+//     step, and the judge of transactions searches for an order. The package
+//     verifies this order. For a witness, the package infers which operations
+//     must come before others, until there is a cycle (saturation: Zennou,
+//     Bouajjani, Enea, Erradi, Gradual consistency checking, CAV 2019). If the
+//     steps of the search run out, the model is undecided.
 //   - causal-memory and pram are decided process by process. The package first
 //     tries a likely order. If this order does not explain what the process
 //     read, the package infers the order of operations, as it does for
@@ -125,7 +125,8 @@
 //     process.
 //
 // A model is also undecided if the time or the work limit runs out, or if the
-// vector clocks (4 n k bytes) exceed the memory limit.
+// vector clocks (4 n k bytes) exceed the memory limit. The judge of transactions
+// decides sequential and causal-convergence without these clocks.
 //
 // A witness has as few steps as possible. Several steps in a row that follow
 // the program order of one process count as one step. If a process reads older

@@ -213,8 +213,11 @@ func TestCheckers(t *testing.T) {
 	if err != nil || c.states[Sequential] != open || c.why[Sequential] == "" {
 		t.Errorf("without time: %v, %v, %v", c.states, c.why, err)
 	}
-	if c, err = decideModels(context.Background(), ops, init, Options{Memory: 1000}); err != nil || c.states[Causal] != open {
+	if c, err = decideModels(context.Background(), ops, init, Options{Memory: 1000}); err != nil || c.states[CausalMemory] != open {
 		t.Errorf("without memory: %v, %v, %v", c.states, c.why, err)
+	}
+	if c.states[Sequential] != refuted || c.states[CausalConvergence] != holds {
+		t.Errorf("the judge of transactions needs no clocks: %v, %v", c.states, c.why)
 	}
 }
 

@@ -7,25 +7,31 @@ import (
 	"testing"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spectest"
+	"github.com/capstan-dev/capstan/checker/internal/txn/decide"
 )
 
-// TestSearchOfAllOrders compares the last step of the decision for the model sequential with
-// brute force. Small histories hardly ever need this step, so the test calls it directly.
+// TestSearchOfAllOrders compares the judge of transactions with brute force. Small histories
+// hardly ever need its search, so the test calls it directly.
 func TestSearchOfAllOrders(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 8))
 	verdicts := map[bool]int{}
 	for range max(10_000, spectest.Histories(t)) / 10 {
 		ops, init := randomOps(r)
 		c := judged(t, ops, init)
-		if c.t.thinAirRead >= 0 {
+		if slices.Contains(c.t.writerOf, thinAir) {
 			continue
 		}
-		s := &sequential{t: c.t, keys: len(init)}
-		bad, err := s.searchOrders(t.Context())
-		want := newBrute(ops, init).allows(Sequential)
-		if err != nil || (bad == nil) != want {
-			t.Fatalf("found %v, %v; brute force allows it: %t\n%s", bad, err, want, show(c.t.ops))
+		b := newBrute(ops, init)
+		for model, m := range map[string]decide.Model{Sequential: decide.Serial, CausalConvergence: decide.Causal} {
+			core, err := c.t.ask(t.Context(), c.t.asTransactions(len(init), m), m, thorough)
+			if want := b.allows(model); err != nil || (core == nil) != want {
+				t.Fatalf("%s: found %v, %v; brute force allows it: %t\n%s", model, core, err, want, show(c.t.ops))
+			}
+			if core != nil {
+				checkAlone(t, c, model, violation{ops: c.t.selfContained(core)}, init)
+			}
 		}
+		want := b.allows(Sequential)
 		verdicts[want]++
 		// An order proves that the history is sequential only if it is whole.
 		order := make([]int32, len(c.t.ops))

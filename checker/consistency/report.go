@@ -99,6 +99,7 @@ type classifier struct {
 	ctx    context.Context
 	o      Options
 	keys   int
+	init   []int32
 	t      *trace
 	states map[string]state
 	why    map[string]string // by model: why it is undecided
@@ -131,7 +132,7 @@ func decideModels(ctx context.Context, ops []Op, init []int32, o Options) (*clas
 		return nil, err
 	}
 	c := &classifier{
-		ctx: ctx, o: o, keys: len(init), t: t,
+		ctx: ctx, o: o, keys: len(init), init: init, t: t,
 		states: map[string]state{}, why: map[string]string{}, found: map[string]violation{}, count: map[string]int{},
 	}
 	switch o.Linearizable {
@@ -148,14 +149,13 @@ func decideModels(ctx context.Context, ops []Op, init []int32, o Options) (*clas
 	for _, l := range []*tally{s.ryw, s.mr, s.mw} {
 		c.addTally(l)
 	}
-	var q *sequential
+	var core []int32
 	if c.states[Sequential] == open {
-		q = c.sequentialByKeys()
+		core = c.sequentialBriefly()
 	}
 	c.causalFamily(s)
-	if c.states[Sequential] == open && q != nil {
-		bad, err := q.saturateAndSearch(ctx, c.sharedView())
-		c.recordDecision(Sequential, bad, err)
+	if c.states[Sequential] == open {
+		c.sequentialThoroughly(core)
 	}
 	return c, nil
 }
@@ -212,18 +212,6 @@ func (c *classifier) recordDecision(model string, bad *violation, err error) {
 	}
 }
 
-// sequentialByKeys tries to decide the model sequential by looking at each key
-// alone. If a further search is needed, it returns the state for this search,
-// and otherwise nil.
-func (c *classifier) sequentialByKeys() *sequential {
-	q, bad, confirmed, err := judgeSequential(c.ctx, c.t, c.keys)
-	if bad != nil || err != nil || confirmed {
-		c.recordDecision(Sequential, bad, err)
-		return nil
-	}
-	return q
-}
-
 // clockMatrix returns the memory for the vector clocks of all operations.
 // clockMatrix returns nil if this memory would exceed the limit.
 func (c *classifier) clockMatrix() []int32 {
@@ -264,6 +252,9 @@ func (c *classifier) judgeByClocks(s *sessions, undecided func(...string) bool) 
 	if matrix == nil && len(c.t.ops) > 0 {
 		for _, m := range []string{Causal, CausalConvergence, CausalMemory, WritesFollowReads} {
 			c.why[m] = errMemory.Error()
+		}
+		if undecided(CausalConvergence) {
+			c.convergenceWithoutClocks()
 		}
 		return
 	}

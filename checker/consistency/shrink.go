@@ -19,7 +19,7 @@ func (t *trace) shrinkWitness(v violation, init []int32) violation {
 	ops, told := v.ops, violation{}
 	try := func(leave ...int32) bool {
 		left := slices.DeleteFunc(slices.Clone(ops), func(i int32) bool { return slices.Contains(leave, i) })
-		found, ok := t.judgeAlone(v.model, left, init)
+		found, ok := t.judgeAlone(context.Background(), left, init, 0)[v.model]
 		if ok {
 			told, ops = found, found.ops
 		}
@@ -59,10 +59,10 @@ func (t *trace) onlyReader(w int32, ops []int32) int32 {
 	return only
 }
 
-// judgeAlone decides a model for some operations, as if the history had no
-// other operations. ok is false if they do not refute the model, or if they
-// contain a read of a value without the write of this value.
-func (t *trace) judgeAlone(model string, ops []int32, init []int32) (v violation, ok bool) {
+// judgeAlone judges some operations as if the history had no others, and returns
+// the violations by model. It returns none if the operations contain a read of a
+// value without the write of this value.
+func (t *trace) judgeAlone(ctx context.Context, ops, init []int32, memory int64) map[string]violation {
 	keys, values := map[int32]int32{}, map[int32]int32{None: None}
 	number := func(names map[int32]int32, n, first int32) int32 {
 		id, known := names[n]
@@ -74,27 +74,30 @@ func (t *trace) judgeAlone(model string, ops []int32, init []int32) (v violation
 	}
 	var sub []Op
 	var starts []int32
-	for n, i := range ops {
+	for _, i := range ops {
 		o := t.ops[i]
+		if t.writerOf[i] == noRead { // also if the value was written several times
+			o.See = None
+		}
 		key := o.Key
 		if o.Key = number(keys, key, 0); int(o.Key) == len(starts) {
 			starts = append(starts, number(values, init[key], 1))
 		}
-		o.See, o.Set, o.Note = number(values, o.See, 1), number(values, o.Set, 1), int32(n)
+		o.See, o.Set = number(values, o.See, 1), number(values, o.Set, 1)
 		sub = append(sub, o)
 	}
-	c, err := decideModels(context.Background(), sub, starts, Options{})
+	c, err := decideModels(ctx, sub, starts, Options{Memory: memory})
 	if err != nil || c.t.thinAirRead >= 0 || len(c.t.ops) != len(sub) || c.t.ambiguous > 0 {
-		return v, false
+		return nil
 	}
-	if v, ok = c.found[model]; !ok {
-		return v, false
+	for model, v := range c.found {
+		v.ops = slices.Clone(v.ops)
+		for n, i := range v.ops {
+			v.ops[n] = ops[i]
+		}
+		v.accused = ops[v.accused]
+		v.template = placeholder.ReplaceAllStringFunc(v.template, func(p string) string { return renumberPlaceholder(p, ops) })
+		c.found[model] = v
 	}
-	v.ops = slices.Clone(v.ops)
-	for n, i := range v.ops {
-		v.ops[n] = ops[c.t.ops[i].Note]
-	}
-	v.accused = ops[c.t.ops[v.accused].Note]
-	v.template = placeholder.ReplaceAllStringFunc(v.template, func(p string) string { return renumberPlaceholder(p, ops) })
-	return v, true
+	return c.found
 }

@@ -2,7 +2,6 @@ package consistency
 
 import (
 	"math/rand/v2"
-	"slices"
 	"testing"
 )
 
@@ -37,26 +36,18 @@ func randomSequential(r *rand.Rand, n, processes, keys int) ([]Op, []int32) {
 	return ops, make([]int32, keys)
 }
 
-// TestSequentialUndecided checks that sequential histories are never refuted,
-// and that only a few of them are undecided.
-func TestSequentialUndecided(t *testing.T) {
+// TestSequentialIsConfirmed judges sequential histories whose times do not show
+// the order. The search needs no vector clocks for this.
+func TestSequentialIsConfirmed(t *testing.T) {
 	for _, keys := range []int{1, 2, 5, 50} {
-		for _, n := range []int{20, 100, 1000} {
+		for n, histories := range map[int]int{20: 30, 100: 30, 1000: 30, 10_000: 2} {
 			r := rand.New(rand.NewPCG(uint64(keys), uint64(n)))
-			undecided, total := 0, 30
-			for range total {
+			for i := range histories {
 				ops, init := randomSequential(r, n, 5, keys)
-				c := judged(t, slices.Clone(ops), init)
-				switch c.states[Sequential] {
-				case refuted:
-					t.Fatalf("a sequential history is refuted: %+v\n%s", c.found, show(ops))
-				case open:
-					undecided++
+				c, err := decideModels(t.Context(), ops, init, Options{Memory: 1})
+				if err != nil || c.states[Sequential] != holds {
+					t.Fatalf("%d keys, %d operations, history %d: %v, %v, %v", keys, n, i, c.why, c.found, err)
 				}
-			}
-			t.Logf("%d keys, %d operations: %d of %d undecided", keys, n, undecided, total)
-			if keys == 1 && undecided > 0 || undecided > total/10 {
-				t.Errorf("that is too much; one key is exact")
 			}
 		}
 	}

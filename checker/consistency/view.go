@@ -2,8 +2,18 @@ package consistency
 
 import (
 	"context"
+	"errors"
 	"slices"
 )
+
+var (
+	errMemory = errors.New("the causal order exceeds the memory limit")
+	errEdges  = errors.New("too many inferred edges between writes")
+	errWork   = errors.New("the order of writes took too many rounds to infer")
+)
+
+// maxEdges is the maximum number of edges for each operation.
+const maxEdges = 24
 
 // viewSearch decides whether there is an order of the operations that explains
 // the reads of some processes.
@@ -30,28 +40,27 @@ func (v *viewSearch) mustExplain(r int32) bool {
 
 // addForcedEdges finds out which operations must come before others, so that
 // the given chains can have read what they read. It returns a graph with all
-// these edges, and an order of the operations that agrees with the graph. If
-// the graph has a cycle, addForcedEdges returns the cycle instead of the order.
-func (v *viewSearch) addForcedEdges(ctx context.Context, edges []edge, chains [][]int32, rank []int32) (g *graph, order []int32, cycle []edge, err error) {
+// these edges, and a cycle if the graph has one.
+func (v *viewSearch) addForcedEdges(ctx context.Context, edges []edge, chains [][]int32) (g *graph, cycle []edge, err error) {
 	g = &graph{t: v.t, edges: edges}
 	for {
 		g.buildIndex()
-		order, ok := g.topologicalOrder(rank)
+		order, ok := g.topologicalOrder(nil)
 		if !ok {
-			return g, nil, g.shortCycle(order), nil
+			return g, g.shortCycle(order), nil
 		}
 		if v.work += int64(len(g.edges)) * int64(v.c.k); v.work > maxWork {
-			return g, nil, nil, errWork
+			return g, nil, errWork
 		}
 		if err := g.fillClocks(ctx, &v.c, order); err != nil {
-			return g, nil, nil, err
+			return g, nil, err
 		}
 		before := len(g.edges)
 		for _, chain := range chains {
 			v.cursor.restart()
 			for n, r := range chain {
 				if n&255 == 0 && ctx.Err() != nil {
-					return g, nil, nil, ctx.Err()
+					return g, nil, ctx.Err()
 				}
 				if v.mustExplain(r) {
 					g.edges = v.inferEdges(g.edges, r)
@@ -59,10 +68,10 @@ func (v *viewSearch) addForcedEdges(ctx context.Context, edges []edge, chains []
 			}
 		}
 		if len(g.edges) == before {
-			return g, order, nil, nil
+			return g, nil, nil
 		}
 		if len(g.edges) > maxEdges*len(v.t.ops)+1<<16 {
-			return g, nil, nil, errEdges
+			return g, nil, errEdges
 		}
 	}
 }
@@ -269,11 +278,34 @@ func judgeMemory(ctx context.Context, c *causality, order []int32, keys int, v *
 // refuteProcess returns a violation if it can prove that no order of the
 // operations explains what a process read.
 func (v *viewSearch) refuteProcess(ctx context.Context, model string, edges []edge, chain []int32) (*violation, error) {
-	g, _, cycle, err := v.addForcedEdges(ctx, edges, [][]int32{chain}, nil)
+	g, cycle, err := v.addForcedEdges(ctx, edges, [][]int32{chain})
 	if err != nil || cycle == nil {
 		return nil, err
 	}
 	bad := g.cycleViolation(model, cycle, latestOp(cycle))
 	bad.template = "as process " + formatInt(v.t.ops[chain[0]].Process) + " sees it: " + bad.template
 	return &bad, nil
+}
+
+// refuteSequential returns a violation if the edges that all reads force have a
+// cycle. If it returns nil, the history may still violate the model.
+func (v *viewSearch) refuteSequential(ctx context.Context) *violation {
+	t := v.t
+	if v.c.at == nil {
+		return nil
+	}
+	edges := t.programEdges(len(t.ops))
+	for i, w := range t.writerOf {
+		if w >= 0 {
+			edges = append(edges, edge{w, int32(i), -1, readFrom})
+		}
+	}
+	v.anti = true
+	g, cycle, _ := v.addForcedEdges(ctx, edges, t.chains) // at a limit, there is no cycle
+	v.anti = false
+	if cycle == nil {
+		return nil
+	}
+	bad := g.cycleViolation(Sequential, cycle, latestOp(cycle))
+	return &bad
 }
