@@ -1,7 +1,6 @@
 package history
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,22 +25,36 @@ type attachedFault struct {
 	Problem   string    `json:"problem"`
 }
 
-// parseAttached reads the line of a fault. ok is false for any other record.
-func parseAttached(v json.RawMessage) (f *attachedFault, ok bool, err error) {
-	if !bytes.Contains(v, []byte(`"fault":`)) || !bytes.Contains(v, []byte(`"heal_began":`)) {
-		return nil, false, nil
+const healField = "heal_began"
+
+// isAttached reports whether a record is the line of a fault.
+func isAttached(members []member) bool {
+	fault, heal := false, false
+	for i := range members {
+		name := members[i].name
+		fault, heal = fault || name == "fault", heal || name == healField
 	}
-	f = &attachedFault{}
+	return fault && heal
+}
+
+func parseAttached(members []member) (*attachedFault, error) {
+	var v []byte
+	for _, m := range members {
+		v = append(append(appendString(append(v, ','), m.name), ':'), m.value...)
+	}
+	v[0] = '{'
+	v = append(v, '}')
+	f := &attachedFault{}
 	if err := json.Unmarshal(v, f); err != nil {
 		if wrong := new(json.UnmarshalTypeError); errors.As(err, &wrong) {
 			err = fmt.Errorf("%s is of the wrong type: %s", wrong.Field, wrong.Value)
 		}
-		return nil, true, fmt.Errorf("want a line as `capstan attach --json` prints it; %w", err)
+		return nil, fmt.Errorf("want a line as `capstan attach --json` prints it; %w", err)
 	}
 	if f.Fault == "" || f.Began.IsZero() {
-		return nil, true, errors.New("want the name of the fault, and the time at which it began")
+		return nil, errors.New("want the name of the fault, and the time at which it began")
 	}
-	return f, true, nil
+	return f, nil
 }
 
 // addFault adds the events of a fault that `capstan attach` injected.
@@ -89,7 +102,7 @@ func (s *historyBuilder) addFault(line int32, f *attachedFault) error {
 		if step.kind == Info {
 			r.Err = f.Problem
 		}
-		if err := s.add(r); err != nil {
+		if err := s.add(&r); err != nil {
 			return err
 		}
 	}

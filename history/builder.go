@@ -15,7 +15,12 @@ import (
 // order.
 type historyBuilder struct {
 	events []Event
-	keys   []json.RawMessage // the values of the field "key"; nil until an event has one
+	values valueStore
+	// keys has, for each event, the number of its field "key" in keyTexts. keys is nil
+	// until an event has this field. The number 0 means that it is missing.
+	keys       []int32
+	keyTexts   []string
+	keyNumbers map[string]int32
 	// These are the indexes of events that lack a time, a name or a process.
 	untimed, unnamed, unowned []int
 	indexed                   int // how many events have an index
@@ -32,22 +37,19 @@ type historyBuilder struct {
 	// faults counts the faults that capstan attach printed. attached is the line of one.
 	faults   int
 	attached int32
-	// ended contains the lines of the whole calls that have an end.
-	ended map[int32]bool
-	size  int64 // size of the input; 0 if unknown
-	read  int64 // bytes read so far
+	// ended says, for each line, whether it has a whole call with an end.
+	ended []bool
+	// stream, if set, gets the events in place of the field events.
+	stream *stream
+	progress
 }
 
 // decoder returns a decoder for the records of the file.
-func (s *historyBuilder) decoder(ignore ignoredFields) decoder {
-	return decoder{spelling: s.spelling, ignore: ignore, names: s.names, first: s.first, clients: &s.clients}
+func (s *historyBuilder) decoder(ignore ignoredFields) *decoder {
+	return &decoder{spelling: s.spelling, ignore: ignore, names: s.names, first: s.first, clients: &s.clients}
 }
 
-// After reserveAt events, the builder estimates the number of all events, and
-// allocates the memory for them at once.
-const reserveAt = 1 << 14
-
-func (s *historyBuilder) add(r record) error {
+func (s *historyBuilder) add(r *record) error {
 	switch {
 	case r.fault != nil && s.first != nil: // its fields say nothing about those of the operations
 		return nil
@@ -59,8 +61,16 @@ func (s *historyBuilder) add(r record) error {
 	if r.call != nil {
 		return s.addCall(r)
 	}
-	if err := s.checkRecord(&r); err != nil {
+	if err := s.checkRecord(r); err != nil {
 		return err
+	}
+	if s.stream != nil {
+		return s.pass(r)
+	}
+	if len(s.events) == cap(s.events) || len(s.events)%checkEvery == 0 {
+		if err := s.makeRoom(r); err != nil {
+			return err
+		}
 	}
 	n := len(s.events)
 	if r.has&fieldIndex != 0 {
@@ -84,23 +94,35 @@ func (s *historyBuilder) add(r record) error {
 		s.unowned = append(s.unowned, n)
 	}
 	if r.key != nil && s.keys == nil {
-		s.keys = make([]json.RawMessage, n)
+		s.keys, s.keyTexts, s.keyNumbers = make([]int32, n, cap(s.events)), []string{""}, map[string]int32{"": 0}
 	}
 	if s.keys != nil {
-		s.keys = append(s.keys, r.key)
+		s.keys = append(s.keys, s.keyNumber(r.key))
 	}
-	if n == reserveAt && s.size > s.read && s.read > 0 {
-		all := float64(reserveAt) * float64(s.size) / float64(s.read) * 1.02
-		s.events = append(make([]Event, 0, min(int(all), 1<<26)), s.events...)
-	}
-	if _, known := s.noArgument[r.F]; !known && r.Kind == Invoke && r.Process != Nemesis && r.seen&fieldValue == 0 {
+	if r.Kind == Invoke && r.Process != Nemesis && r.seen&fieldValue == 0 && !hasName(s.noArgument, r.F) {
 		if s.noArgument == nil {
 			s.noArgument = map[string]int32{}
 		}
 		s.noArgument[r.F] = r.Line
 	}
 	s.events = append(s.events, r.Event)
+	s.events[n].Value = s.values.keep(r.Value)
 	return nil
+}
+
+func hasName(lines map[string]int32, f string) bool {
+	_, known := lines[f]
+	return known
+}
+
+func (s *historyBuilder) keyNumber(key json.RawMessage) int32 {
+	n, known := s.keyNumbers[string(key)]
+	if !known {
+		n = int32(len(s.keyTexts))
+		s.keyTexts = append(s.keyTexts, string(key))
+		s.keyNumbers[s.keyTexts[n]] = n
+	}
+	return n
 }
 
 // build returns a history of the events that were read before the error `err`.
@@ -148,7 +170,9 @@ func (s *historyBuilder) assignProcesses(h *History) {
 			next++
 			continue
 		}
-		used[h.Events[i].Process] = true
+		if p := h.Events[i].Process; p >= 0 {
+			used[p] = true
+		}
 	}
 	free := 0
 	take := func() int {
@@ -202,7 +226,7 @@ func (s *historyBuilder) assignNames(h *History) error {
 		if e.F == "" && e.Kind != Invoke {
 			e.F = open[e.Process]
 		}
-		if e.F == "" && (isSteps(e.Value) || isNull(e.Value) && (e.Kind == Fail || e.Kind == Info)) {
+		if e.F == "" && mayBeTransaction(e) {
 			e.F = "txn"
 		}
 		if e.F == "" {
@@ -216,6 +240,10 @@ func (s *historyBuilder) assignNames(h *History) error {
 	return nil
 }
 
+func mayBeTransaction(e *Event) bool {
+	return isSteps(e.Value) || isNull(e.Value) && (e.Kind == Fail || e.Kind == Info)
+}
+
 // applyKeys moves the field "key" into the values, as [key, value]. Jepsen
 // writes keys in this way. A completion may omit the key that its invocation
 // has.
@@ -223,11 +251,9 @@ func (s *historyBuilder) applyKeys(h *History) error {
 	if s.keys == nil {
 		return nil
 	}
-	type opened struct {
-		key  json.RawMessage
-		line int32
-	}
-	open := map[int]opened{} // by process
+	type opened struct{ key, line int32 }
+	var open byProcess[opened]
+	var pair []byte
 	h.HasKeys = true
 	twice := s.valuesHaveKey(h)
 	for i := range h.Events {
@@ -235,24 +261,24 @@ func (s *historyBuilder) applyKeys(h *History) error {
 		if e.Process == Nemesis {
 			continue
 		}
-		key := s.keys[i]
-		inv, completes := open[e.Process]
+		key, inv := s.keys[i], open.of(e.Process)
 		switch {
 		case e.Kind == Invoke:
-		case key == nil:
+		case key == 0:
 			key = inv.key
-		case completes && string(key) != string(inv.key):
-			return unclearError(e, "key: %.60s, but line %d invoked this operation on %.60s", key, inv.line, inv.key)
+		case inv.key != 0 && key != inv.key:
+			return unclearError(e, "key: %.60s, but line %d invoked this operation on %.60s", s.keyTexts[key], inv.line, s.keyTexts[inv.key])
 		}
-		if key == nil {
+		if key == 0 {
 			return unclearError(e, "key: missing, but other operations have it")
 		}
-		delete(open, e.Process)
-		if e.Kind == Invoke {
-			open[e.Process] = opened{key, e.Line}
+		if *inv = (opened{}); e.Kind == Invoke {
+			*inv = opened{key, e.Line}
 		}
-		if _, _, pair := SplitPair(e.Value); !twice || !pair {
-			e.Value = fmt.Appendf(nil, "[%s,%s]", key, e.Value)
+		if _, _, has := SplitPair(e.Value); !twice || !has {
+			pair = append(append(append(pair[:0], '['), s.keyTexts[key]...), ',')
+			pair = append(append(pair, e.Value...), ']')
+			e.Value = s.values.keep(pair)
 		}
 	}
 	return nil
@@ -262,11 +288,11 @@ func (s *historyBuilder) applyKeys(h *History) error {
 func (s *historyBuilder) valuesHaveKey(h *History) bool {
 	some := false
 	for i := range h.Events {
-		if s.keys[i] == nil || isNull(h.Events[i].Value) {
+		if s.keys[i] == 0 || isNull(h.Events[i].Value) {
 			continue
 		}
 		key, _, pair := SplitPair(h.Events[i].Value)
-		if !pair || string(key) != string(s.keys[i]) {
+		if !pair || string(key) != s.keyTexts[s.keys[i]] {
 			return false
 		}
 		some = true
@@ -292,21 +318,16 @@ func (s *historyBuilder) sortEvents(h *History) error {
 		}
 	}
 	if s.indexed == len(h.Events) {
-		byIndex := func(a, b Event) int { return cmp.Compare(a.Index, b.Index) }
-		all := h.Events
-		sorted := slices.IsSortedFunc(all, byIndex)
-		if !sorted {
-			all = slices.Clone(all)
-			slices.SortStableFunc(all, byIndex)
+		if isAscending(h.Events) {
+			return nil
 		}
-		if isAscending(all) {
-			if h.Events = all; !sorted {
-				h.Sorted = "indexes"
-			}
+		if order := orderBy(h.Events, func(e *Event) int64 { return int64(e.Index) }); !hasTies(order) {
+			rearrange(h.Events, order)
+			h.Sorted = "indexes"
 			return nil
 		}
 	}
-	if slices.IsSortedFunc(h.Events, byTime) {
+	if isChronological(h.Events) {
 		return nil
 	}
 	for _, i := range s.untimed {
@@ -365,7 +386,7 @@ func (h *History) sortByTimes() error {
 }
 
 func (h *History) sortWithTies() error {
-	slices.SortStableFunc(h.Events, byTime)
+	sortByTime(h.Events)
 	for i := 0; i < len(h.Events); {
 		end := i + 1
 		for end < len(h.Events) && h.Events[end].Time == h.Events[i].Time {

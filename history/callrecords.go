@@ -41,8 +41,8 @@ const (
 
 // setCallField stores a field of a whole call. `done` is false if the field
 // must be stored in the same way as for a single event.
-func (d *decoder) setCallField(r *record, name, field string, v json.RawMessage) (done bool, err error) {
-	c := r.call
+func (d *decoder) setCallField(r *record, m *member) (done bool, err error) {
+	c, field, v := r.call, m.field, m.value
 	var at *moment
 	switch field {
 	case "index", "time":
@@ -53,9 +53,9 @@ func (d *decoder) setCallField(r *record, name, field string, v json.RawMessage)
 			into = &c.out
 		}
 		if d.names.inInput && v[0] == '{' {
-			return true, d.setMembers(r, name, into, v)
+			return true, d.setMembers(r, m.name, into, v)
 		}
-		return true, d.setOnce(into, v)
+		return true, d.setOnce(into, v, m.odd)
 	case "type":
 		if r.seen&fieldType != 0 {
 			return true, errors.New("the call already has an outcome in another field")
@@ -65,7 +65,9 @@ func (d *decoder) setCallField(r *record, name, field string, v json.RawMessage)
 			return true, nil
 		}
 		r.has |= fieldType
-		r.Kind, err = outcomeOf(plainText(v))
+		if r.Kind = OK; string(v) != `"ok"` {
+			r.Kind, err = outcomeOf(plainText(v))
+		}
 		return true, err
 	case "start":
 		at = &c.start
@@ -80,14 +82,18 @@ func (d *decoder) setCallField(r *record, name, field string, v json.RawMessage)
 	case at.text != nil:
 		return true, errors.New("the call has it twice")
 	case !isNull(v):
-		if at == &c.end && isNever(plainText(v)) {
+		if at == &c.end && m.natural < 0 && isNever(plainText(v)) {
 			return true, nil
 		}
-		_, unit, _ := timeField(name)
+		unit := m.unit
 		if unit == 0 && d.names.seconds && at != &c.length {
 			unit = time.Second
 		}
-		*at, err = parseMoment(v, max(unit, 1), at == &c.length)
+		if m.natural >= 0 && m.natural <= math.MaxInt64/4/int64(max(unit, 1)) {
+			*at = moment{ns: time.Duration(m.natural) * max(unit, 1), text: v, clock: numbers}
+		} else {
+			*at, err = parseMoment(v, max(unit, 1), at == &c.length)
+		}
 		at.unit = unit > 0 || at.clock != numbers
 	}
 	return true, err
@@ -107,12 +113,13 @@ func (d *decoder) setMembers(r *record, name string, into *json.RawMessage, v js
 		switch field := memberField(member); field {
 		case "value":
 			r.call.outMember = r.call.outMember || into == &r.call.out
-			return d.setOnce(into, v)
+			return d.setOnce(into, v, true)
 		case "":
 			r.unknown = append(r.unknown, name+"."+member, string(v))
 			return nil
 		default:
-			return d.setField(r, field, v)
+			m := d.anyMember(field, v)
+			return d.setField(r, &m)
 		}
 	})
 }
@@ -135,12 +142,11 @@ func (r *record) dropZeros() {
 	}
 }
 
-func (d *decoder) setOnce(at *json.RawMessage, v json.RawMessage) error {
+func (d *decoder) setOnce(at *json.RawMessage, v json.RawMessage, odd bool) (err error) {
 	if *at != nil {
 		return errors.New("the call has it twice")
 	}
-	v, err := d.canonical(v)
-	*at = d.copyValue(v)
+	*at, err = d.canonical(v, odd)
 	return err
 }
 
@@ -289,7 +295,7 @@ func (m moment) differs(name string, other moment) (string, error) {
 }
 
 // addCall adds the events of a whole call.
-func (s *historyBuilder) addCall(r record) error {
+func (s *historyBuilder) addCall(r *record) error {
 	c := r.call
 	r.call, r.clock = nil, c.start.clock
 	r.has |= fieldTime
@@ -300,26 +306,26 @@ func (s *historyBuilder) addCall(r record) error {
 	if c.answered && r.Kind == OK && s.answers[r.F] == 0 {
 		s.answers[r.F] = r.Line
 	}
-	begin, end := r, r
+	begin, end := *r, *r
 	begin.Kind, begin.Time, begin.Value, begin.Err, begin.Refusal = Invoke, c.start.ns, c.in, "", OtherRefusal
 	end.Time, end.Value, end.unknown = c.end.ns, c.out, nil
 	if r.Process == Nemesis {
 		begin.Kind, begin.F, end.Kind, end.F = Info, "start-"+r.F, Info, "stop-"+r.F
 	} else if r.Kind != OK {
 		end.Value = c.in
-	} else if isCAS(r.F) && string(c.out) == "true" {
+	} else if string(c.out) == "true" && isCAS(r.F) {
 		end.Value = c.in
-	} else if isCAS(r.F) && string(c.out) == "false" {
+	} else if string(c.out) == "false" && isCAS(r.F) {
 		end.Kind, end.Refusal, end.Value = Fail, Unmet, c.in
 	}
-	if err := s.add(begin); err != nil || c.end.text == nil {
+	if err := s.add(&begin); err != nil || c.end.text == nil {
 		return err
 	}
-	if s.ended == nil {
-		s.ended = map[int32]bool{}
+	for int(r.Line) >= len(s.ended) {
+		s.ended = append(s.ended, false)
 	}
 	s.ended[r.Line] = true
-	return s.add(end)
+	return s.add(&end)
 }
 
 func isCAS(f string) bool {
@@ -338,27 +344,34 @@ func (s *historyBuilder) sortCalls(h *History) error {
 	}
 	first := h.Events[0].Time
 	h.Start = first
-	open := map[int]Event{} // by process
-	sorted := make([]Event, 0, len(h.Events))
-	for _, e := range h.Events {
-		e.Time -= first
-		before, busy := open[e.Process]
-		switch {
-		case e.Process == Nemesis:
-		case e.Kind != Invoke:
-			delete(open, e.Process)
-		case busy && s.ended[before.Line]:
-			return unclearError(&e, "start: client %s begins this call before its call in line %d has ended; want a name of its own for each client that makes one call at a time", h.nameOf(e.Process), before.Line)
-		case busy:
-			before.Kind, before.Time = Info, e.Time
-			sorted = append(sorted, before)
-			fallthrough
-		default:
-			open[e.Process] = e
+	var open byProcess[*Event]
+	var crashes []Event // the missing completions; Index is the position before which each belongs
+	for i := range h.Events {
+		e := &h.Events[i]
+		if e.Time -= first; e.Process == Nemesis {
+			continue
 		}
-		sorted = append(sorted, e)
+		at := open.of(e.Process)
+		switch before := *at; {
+		case e.Kind != Invoke:
+			*at = nil
+			continue
+		case before == nil:
+		case int(before.Line) < len(s.ended) && s.ended[before.Line]:
+			return unclearError(e, "start: client %s begins this call before its call in line %d has ended; want a name of its own for each client that makes one call at a time", h.nameOf(e.Process), before.Line)
+		default:
+			crash := *before
+			crash.Kind, crash.Time, crash.Index = Info, e.Time, i
+			crashes = append(crashes, crash)
+		}
+		*at = e
 	}
-	h.Events = sorted
+	end := len(h.Events)
+	h.Events = append(h.Events, crashes...)
+	for n, crash := range slices.Backward(crashes) {
+		copy(h.Events[crash.Index+n+1:], h.Events[crash.Index:end])
+		h.Events[crash.Index+n], end = crash, crash.Index
+	}
 	return nil
 }
 

@@ -69,7 +69,7 @@ func newTableReader(r io.Reader, separator rune) *csv.Reader {
 // readTable reads a CSV file. Each row is decoded like a JSON object with the names
 // of the header.
 func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields) error {
-	buffered := bufio.NewReaderSize(r, 64<<10)
+	buffered := bufio.NewReaderSize(s.counted(r), 64<<10)
 	start, _ := buffered.Peek(64 << 10) // an error comes again when the rows are read
 	if bytes.IndexByte(start, '\r') >= 0 && bytes.IndexByte(start, '\n') < 0 {
 		buffered = bufio.NewReaderSize(returnsAsNewlines{buffered}, 64<<10)
@@ -83,7 +83,7 @@ func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields) error {
 	in.ReuseRecord = true
 	d := s.decoder(ignore)
 	var names []string
-	var row []byte
+	var columns []*column
 	var points decimalPoints
 	shortened := shortenedNumbers{names: s.names}
 	for {
@@ -98,17 +98,25 @@ func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields) error {
 		}
 		line, _ := in.FieldPos(0)
 		line += header.line
+		empty := true
+		for i := range cells {
+			cells[i] = strings.TrimSpace(cells[i])
+			empty = empty && cells[i] == ""
+		}
 		if names == nil {
-			names = trimmed(cells)
+			names = slices.Clone(cells)
+			for _, name := range names {
+				columns = append(columns, d.columnNamed(bytes.ToValidUTF8([]byte(name), []byte("\uFFFD"))))
+			}
 			continue
 		}
-		if strings.TrimSpace(strings.Join(cells, "")) == "" { // spreadsheets add such rows
+		if empty { // spreadsheets add such rows
 			continue
 		}
 		if len(cells) != len(names) {
 			return &ParseError{Line: line, Col: 1, Msg: fmt.Sprintf("not CSV: the row has %d cells, but the header has %d", len(cells), len(names))}
 		}
-		if slices.Equal(trimmed(cells), names) { // the files of several clients, one after the other
+		if slices.Equal(cells, names) { // the files of several clients, one after the other
 			continue
 		}
 		if s.first == nil {
@@ -119,36 +127,28 @@ func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields) error {
 		if header.separator != ',' {
 			points.read(line, names, cells)
 		}
-		row = appendRow(row[:0], names, cells)
-		ev, perr := d.decodeLine(row)
-		if perr != nil {
+		d.splitRow(columns, cells)
+		if name, err := d.decodeMembers(false); err != nil {
 			if err := points.check(); err != nil { // probably the reason
 				return err
 			}
-			perr.Line, perr.Col, perr.Truncated = line, 0, false
-			return perr
+			return &ParseError{Line: line, Msg: name + ": " + err.Error()}
 		}
-		ev.Line = int32(line)
-		if err := s.add(ev); err != nil {
+		d.record.Line = int32(line)
+		if err := s.add(&d.record); err != nil {
 			return err
 		}
 	}
-}
-
-// trimmed returns the cells without the spaces around them.
-func trimmed(cells []string) []string {
-	out := make([]string, len(cells))
-	for i, cell := range cells {
-		out[i] = strings.TrimSpace(cell)
-	}
-	return out
 }
 
 // checkText returns an error if a cell is not UTF-8, because two different names could
 // then look the same.
 func (s *historyBuilder) checkText(line int, names, cells []string) error {
 	for i, cell := range cells {
-		if field := s.names.find(names[i]); !utf8.ValidString(cell) && field != "error" && !Harmless(field) {
+		if utf8.ValidString(cell) {
+			continue
+		}
+		if field := s.names.find(names[i]); field != "error" && !Harmless(field) {
 			return &ParseError{Line: line, Unclear: true, Msg: fmt.Sprintf("%s: %q is not UTF-8; save the file as UTF-8", names[i], cell)}
 		}
 	}
@@ -169,20 +169,19 @@ func (r returnsAsNewlines) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// appendRow appends a row as a JSON object. Empty cells are left out.
-func appendRow(b []byte, names, cells []string) []byte {
-	b = append(b, '{')
+// splitRow converts the cells of a row to members. Empty cells are left out.
+func (d *decoder) splitRow(columns []*column, cells []string) {
+	d.members, d.compact = d.members[:0], d.compact[:0]
 	for i, cell := range cells {
-		if cell = strings.TrimSpace(cell); cell == "" {
+		if cell == "" {
 			continue
 		}
-		if len(b) > 1 {
-			b = append(b, ',')
-		}
-		b = append(appendString(b, names[i]), ':')
-		b = appendCell(b, cell)
+		start := len(d.compact)
+		d.compact = appendCell(d.compact, cell)
+		v := d.compact[start:]
+		odd := v[0] == '[' || v[0] == '{' || v[0] == '"' && (cell[0] == '"' || bytes.IndexByte(v, '\\') >= 0)
+		d.members = append(d.members, member{columns[i], v, naturalOf(v), odd})
 	}
-	return append(b, '}')
 }
 
 // decimalPoints finds out whether the times in a table have a decimal point or a
@@ -212,8 +211,7 @@ func (p *decimalPoints) read(line int, names, cells []string) {
 		}
 	}
 	for i, cell := range cells {
-		cell = strings.TrimSpace(cell)
-		if !p.times[i] || !decimalNumber.MatchString(cell) {
+		if !p.times[i] || !strings.ContainsAny(cell, ".,") || !decimalNumber.MatchString(cell) {
 			continue
 		}
 		point := cell[strings.IndexAny(cell, ".,")]
@@ -238,14 +236,19 @@ func (p *decimalPoints) check() error {
 	return nil
 }
 
-// plainCell matches the cells that are JSON. Other numbers, like 1.10 or 1e5,
-// may be versions or identifiers, so they are read as texts.
-var plainCell = regexp.MustCompile(`^(0|-?[1-9][0-9]*|null|true|false|[\[{"].*)$`)
-
-// appendCell appends a cell as JSON.
+// appendCell appends a cell as JSON. Numbers like 1.10 or 1e5 may be versions or
+// identifiers, so they are read as texts.
 func appendCell(b []byte, cell string) []byte {
-	if plainCell.MatchString(cell) && json.Valid([]byte(cell)) {
-		return append(b, cell...)
+	start := len(b)
+	b = append(b, cell...)
+	digits := bytes.TrimPrefix(b[start:], []byte("-"))
+	switch {
+	case cell == "0", cell == "null", cell == "true", cell == "false":
+		return b
+	case len(digits) > 0 && digits[0] != '0' && skipDigits(digits, 0) == len(digits):
+		return b
+	case strings.IndexByte(`[{"`, cell[0]) >= 0 && !strings.Contains(cell, "\n") && json.Valid(b[start:]):
+		return appendCompact(b[:start], []byte(cell))
 	}
-	return appendString(b, cell)
+	return appendString(b[:start], cell)
 }

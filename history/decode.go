@@ -5,31 +5,34 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
-	"time"
 )
 
-// decoder turns lines into events. To avoid an allocation for each event, it
-// copies values into large chunks of memory, and stores equal strings in the
+// decoder turns the records of a file into events. To avoid an allocation for each
+// event, it copies values into large chunks of memory, and stores equal strings in the
 // fields f, node and error only once.
 type decoder struct {
 	spelling
-	strings map[string]string
-	chunk   []byte
-	compact bytes.Buffer
 	ignore  ignoredFields
 	names   *fieldNames                // if nil, the file has capstan's own names
 	first   map[string]json.RawMessage // if set, it gets the fields of a record, and nothing is decoded
 	clients *clientNames               // if nil, all processes must have numbers
+
+	strings map[string]string
+	columns map[string]*column
+	layout  []slot
+	heals   bool // some record had a field that only the lines of faults have
+
+	// These fields describe the current record. The next one overwrites them.
+	record  record
+	call    callRecord
+	members []member
+	compact []byte // the values that had white space
 }
 
 var jsonNull = json.RawMessage("null")
 
-const (
-	chunkSize   = 64 << 10
-	maxInterned = 64
-)
+const maxInterned = 64
 
 // internString returns b as a string. Equal short strings share their memory.
 func (d *decoder) internString(b []byte) string {
@@ -47,20 +50,12 @@ func (d *decoder) internString(b []byte) string {
 	return s
 }
 
-// copyValue copies b into memory that will not be overwritten.
-func (d *decoder) copyValue(b []byte) json.RawMessage {
-	if isNull(b) {
-		return jsonNull
+// textOf is like decodeText, and faster for a text without escapes.
+func (d *decoder) textOf(m *member, prefix string) (string, error) {
+	if v := m.value; !m.odd && v[0] == '"' && v[1] != ':' {
+		return d.internString(v[1 : len(v)-1]), nil
 	}
-	if len(b) > chunkSize/8 {
-		return bytes.Clone(b)
-	}
-	if cap(d.chunk)-len(d.chunk) < len(b) {
-		d.chunk = make([]byte, 0, chunkSize)
-	}
-	start := len(d.chunk)
-	d.chunk = append(d.chunk, b...)
-	return json.RawMessage(d.chunk[start:len(d.chunk):len(d.chunk)])
+	return d.decodeText(m.value, prefix)
 }
 
 // decodeText returns the content of a JSON string without the given prefix, or
@@ -80,168 +75,134 @@ func (d *decoder) decodeText(v json.RawMessage, prefix string) (string, error) {
 	return d.internString(bytes.TrimPrefix(t, []byte(prefix))), nil
 }
 
-// decodeLine decodes one event from b, which contains no newline.
-func (d *decoder) decodeLine(b []byte) (record, *ParseError) {
-	if r, ok := d.decodeCanonical(b); ok {
-		return r, nil
+// decodeLine decodes one JSON object. The record refers to b, and is valid until the
+// next call.
+func (d *decoder) decodeLine(b []byte) (*record, *ParseError) {
+	if end, ok := d.split(b); !ok || end < len(b) {
+		if err := d.splitOdd(b); err != nil {
+			return nil, err
+		}
 	}
-	return d.decodeForeign(b)
+	return d.decodeObject(b)
+}
+
+// decodeObject decodes the members of the JSON object b.
+func (d *decoder) decodeObject(b []byte) (*record, *ParseError) {
+	name, err := d.decodeMembers(bytes.HasPrefix(b, []byte(`{"index":`)))
+	if err != nil {
+		return nil, &ParseError{Col: max(bytes.Index(b, []byte(`"`+name+`"`)), 0) + 1, Msg: name + ": " + err.Error()}
+	}
+	return &d.record, nil
+}
+
+// decodeMembers fills in d.record. If there is an error, name is the field that is wrong.
+func (d *decoder) decodeMembers(likeJournal bool) (name string, err error) {
+	r := d.begin()
+	if d.heals && isAttached(d.members) {
+		r.fault, err = parseAttached(d.members)
+		return "fault", err
+	}
+	for i := range d.members {
+		if err := d.setField(r, &d.members[i]); err != nil {
+			return d.members[i].name, err
+		}
+	}
+	r.journaled = likeJournal && r.seen&journaled == journaled
+	return d.finishRecord(r)
 }
 
 const journaled = fieldIndex | fieldTime | fieldProcess | fieldType | fieldF | fieldValue
 
-// decodeCanonical decodes lines that AppendJSON wrote. For any other line, `ok`
-// is false.
-func (d *decoder) decodeCanonical(b []byte) (r record, ok bool) {
-	if len(d.ignore) > 0 || d.first != nil || d.textNumbers || len(d.rename) > 0 || d.names.describeCalls() {
-		return r, false
-	}
-	c := cursor{b: b, ok: true}
-	c.expect(`{"index":`)
-	index := c.readInteger()
-	c.expect(`,"time":`)
-	nanos := c.readInteger()
-	if c.accept(`,"due":`) {
-		r.Due = time.Duration(c.readInteger())
-	}
-	c.expect(`,"process":`)
-	r.Process = Nemesis
-	if !c.accept(`"nemesis"`) {
-		process := c.readInteger()
-		c.ok = c.ok && process <= math.MaxInt32
-		r.Process = int(process)
-	}
-	c.expect(`,"type":`)
-	kind, known := kindOf(string(c.readPlainString()))
-	c.expect(`,"f":`)
-	f := c.readPlainString()
-	var node, text []byte
-	if c.accept(`,"node":`) {
-		node = c.readPlainString()
-	}
-	c.expect(`,"value":`)
-	c.odd = false
-	value := c.value()
-	c.ok = c.ok && (!c.odd || r.Process == Nemesis)
-	if c.accept(`,"refusal":`) {
-		r.Refusal, known = refusalOf(string(c.readPlainString()))
-		c.ok = c.ok && known
-	}
-	if c.accept(`,"error":`) {
-		text = c.readPlainString()
-	}
-	c.expect(`}`)
-	if !c.ok || c.i != len(b) || !known || len(f) == 0 || f[0] == ':' {
-		return record{}, false
-	}
-	r.Index, r.Time, r.Kind, r.seen, r.has = int(index), time.Duration(nanos), kind, journaled, journaled
-	if r.Kind == Fail && r.Refusal == OtherRefusal {
-		r.Refusal = refusalIn(string(text))
-	}
-	r.F, r.Node, r.Err, r.Value = d.internString(f), d.internString(node), d.internString(text), d.copyValue(value)
-	return r, true
-}
-
-// cursor reads a line that AppendJSON wrote. `ok` is false for any other line.
-type cursor struct {
-	b  []byte
-	i  int
-	ok bool
-	skipper
-}
-
-func (c *cursor) accept(word string) bool {
-	if c.ok && len(c.b)-c.i >= len(word) && string(c.b[c.i:c.i+len(word)]) == word {
-		c.i += len(word)
-		return true
-	}
-	return false
-}
-
-func (c *cursor) expect(expect string) { c.ok = c.accept(expect) }
-
-// readInteger reads a natural number of at most 18 digits.
-func (c *cursor) readInteger() (n int64) {
-	start := c.i
-	for c.i < len(c.b) && c.b[c.i] >= '0' && c.b[c.i] <= '9' {
-		n = n*10 + int64(c.b[c.i]-'0')
-		c.i++
-	}
-	if digits := c.i - start; digits == 0 || digits > 18 || digits > 1 && c.b[start] == '0' {
-		c.ok = false
-	}
-	return n
-}
-
-// readPlainString reads a string without escapes.
-func (c *cursor) readPlainString() []byte {
-	start := c.i
-	c.value()
-	if !c.ok || c.b[start] != '"' {
-		c.ok = false
-		return nil
-	}
-	s := c.b[start+1 : c.i-1]
-	if bytes.IndexByte(s, '\\') >= 0 {
-		c.ok = false
-	}
-	return s
-}
-
-func (c *cursor) value() []byte {
-	start := c.i
-	if !c.ok {
-		return nil
-	}
-	c.i, c.ok = c.skipper.value(c.b, c.i, 0)
-	return c.b[start:c.i]
-}
-
-// decodeForeign decodes an event that another tool may have written, in any
-// form.
-func (d *decoder) decodeForeign(b []byte) (r record, _ *ParseError) {
-	d.compact.Reset()
-	if json.Compact(&d.compact, b) != nil {
-		var any json.RawMessage
-		return r, jsonError(b, json.Unmarshal(b, &any)) // this error says where the mistake is
-	}
-	v := d.compact.Bytes()
-	if v[0] != '{' {
-		return r, &ParseError{Col: 1, Msg: fmt.Sprintf("got %.20s, want an object with type, process, f and value", v)}
-	}
-	at := func(name string, err error) *ParseError {
-		col := 1
-		if i := bytes.Index(b, []byte(`"`+name+`"`)); i >= 0 {
-			col = i + 1
-		}
-		return &ParseError{Col: col, Msg: name + ": " + err.Error()}
-	}
-	if fault, ok, err := parseAttached(v); ok && err != nil {
-		return r, at("fault", err)
-	} else if ok {
-		r.fault = fault
-		return r, nil
-	}
-	d.begin(&r)
-	var name string // of the current field
-	err := eachMember(v, func(field string, value json.RawMessage) error {
-		name = field
-		return d.setField(&r, name, value)
-	})
-	if err != nil {
-		return r, at(name, err)
-	}
-	if name, err := d.finishRecord(&r); err != nil {
-		return r, at(name, err)
-	}
-	return r, nil
-}
-
-// begin prepares a record for its fields.
-func (d *decoder) begin(r *record) {
+// begin prepares the record for its fields.
+func (d *decoder) begin() *record {
+	r := &d.record
+	*r = record{}
 	if d.names.describeCalls() {
-		r.call = &callRecord{}
+		d.call = callRecord{}
+		r.call = &d.call
 	}
+	return r
+}
+
+// split finds the members of the JSON object with which b begins, and returns its end.
+// ok is false if there is no such object, and also for rare objects that splitOdd accepts.
+func (d *decoder) split(b []byte) (end int, ok bool) {
+	d.members, d.compact = d.members[:0], d.compact[:0]
+	for i, at := 0, 0; ; at++ {
+		s := d.expected(at, b[i:])
+		if s == nil {
+			if end := skipBlanks(b, i); at > 0 && end < len(b) && b[end] == '}' {
+				return end + 1, true
+			}
+			if s = d.parseName(at, b[i:]); s == nil {
+				return 0, false
+			}
+		}
+		i += len(s.lead)
+		n, digits := leadingNatural(b[i:])
+		end = i + digits
+		if n >= 0 && end < len(b) && (b[end] == ',' || b[end] == '}') {
+			d.members = append(d.members, member{s.column, b[i:end], n, false})
+			i = end
+			continue
+		}
+		k := skipper{blanks: true}
+		if end, ok = k.value(b, i, 0); !ok {
+			return 0, false
+		}
+		v := b[i:end]
+		if k.spaced {
+			start := len(d.compact)
+			d.compact = appendCompact(d.compact, v)
+			v = d.compact[start:]
+		}
+		d.members = append(d.members, member{s.column, v, -1, k.odd})
+		i = end
+	}
+}
+
+// parseName parses the text before the value of a member, like `, "time": `. The result
+// is nil if b begins with anything else.
+func (d *decoder) parseName(at int, b []byte) *slot {
+	i := skipBlanks(b, 0)
+	if i == len(b) || b[i] != "{,"[min(at, 1)] {
+		return nil
+	}
+	if i = skipBlanks(b, i+1); i == len(b) || b[i] != '"' {
+		return nil
+	}
+	var k skipper
+	end, ok := k.quoted(b, i)
+	if !ok || k.odd {
+		return nil
+	}
+	colon := skipBlanks(b, end)
+	if colon == len(b) || b[colon] != ':' {
+		return nil
+	}
+	return d.remember(at, d.columnNamed(b[i+1:end-1]), b[:skipBlanks(b, colon+1)])
+}
+
+// splitOdd finds the members of any JSON object, or says where b has a mistake.
+func (d *decoder) splitOdd(b []byte) *ParseError {
+	var raw json.RawMessage
+	if err := json.Unmarshal(b, &raw); err != nil {
+		return jsonError(b, err)
+	}
+	d.members, d.compact = d.members[:0], appendCompact(d.compact[:0], raw)
+	if d.compact[0] != '{' {
+		return &ParseError{Col: 1, Msg: fmt.Sprintf("got %.20s, want an object with type, process, f and value", d.compact)}
+	}
+	eachMember(d.compact, func(name string, v json.RawMessage) error {
+		d.members = append(d.members, d.anyMember(name, v))
+		return nil
+	})
+	return nil
+}
+
+// anyMember returns a member about whose value nothing is known.
+func (d *decoder) anyMember(name string, v json.RawMessage) member {
+	return member{d.columnNamed([]byte(name)), v, -1, true}
 }
 
 // eachMember calls f with each member of a JSON object, until f returns an error.

@@ -27,7 +27,7 @@ func ReadEDN(r io.Reader, ignore ...string) (*History, error) {
 }
 
 func (s *historyBuilder) readEDN(r io.Reader, ignore ignoredFields) error {
-	in := ednReader{s: newEDNScanner(&countingReader{r, &s.read}), d: s.decoder(ignore)}
+	in := ednReader{s: newEDNScanner(s.counted(r)), d: s.decoder(ignore)}
 	in.s.skipBOM()
 	return in.readAll(s.add)
 }
@@ -50,13 +50,13 @@ func ValueOfEDN(text string) (json.RawMessage, error) {
 
 type ednReader struct {
 	s   *ednScanner
-	d   decoder
+	d   *decoder
 	key []byte
 	val []byte
 }
 
 // readAll passes each operation map of the file to the function `emit`.
-func (r *ednReader) readAll(emit func(record) error) error {
+func (r *ednReader) readAll(emit func(*record) error) error {
 	var closing []byte // the closing brackets of open lists
 	for {
 		c, ok, err := r.s.skipGap(0)
@@ -103,43 +103,82 @@ func (r *ednReader) readAll(emit func(record) error) error {
 }
 
 // readEvent reads one operation map.
-func (r *ednReader) readEvent() (e record, err error) {
-	at := *r.s // for the positions of errors
-	e.Line = int32(at.line)
-	r.d.begin(&e)
-	r.s.skip()
+func (r *ednReader) readEvent() (*record, error) {
+	s := r.s
+	line, col := s.line, s.column()
+	e := r.d.begin()
+	e.Line = int32(line)
+	s.skip()
 	r.val = r.val[:0]
-	for {
-		more, err := r.s.nextEntry(1)
+	for at := 0; ; at++ {
+		c, err := r.readName(at)
 		if err != nil {
-			return e, err
+			return nil, err
 		}
-		if !more {
+		if c == nil {
 			break
 		}
-		if r.key, err = r.s.readForm(r.key[:0], 1); err != nil {
-			return e, err
+		m := member{column: c}
+		if err := r.readValue(&m); err != nil {
+			return nil, err
 		}
-		r.s.unclear = nil
-		start := len(r.val) // values stay in this buffer until the event is complete
-		if r.val, err = r.s.readMapValue(r.val, 1); err != nil {
-			return e, err
+		err = r.d.setField(e, &m)
+		if err == nil && s.unclear != nil && fieldOf(c.name) != fieldError && !Harmless(c.name) {
+			err = s.unclear
 		}
-		name, _ := r.d.decodeText(r.key, "")
-		err = r.d.setField(&e, name, r.val[start:])
-		if err == nil && r.s.unclear != nil && fieldOf(name) != fieldError && !Harmless(name) {
-			err = r.s.unclear
+		if err == nil {
+			continue
 		}
-		if _, more := r.s.peek(); err != nil && !more {
-			return e, r.s.truncatedError("an operation")
-		} else if err != nil {
-			return e, r.s.errorf("%s: %v", name, err)
+		if _, more := s.peek(); !more {
+			return nil, s.truncatedError("an operation")
 		}
+		return nil, s.errorf("%s: %v", c.name, err)
 	}
-	if name, err := r.d.finishRecord(&e); err != nil {
-		return e, at.errorf("%s: %v", name, err)
+	if name, err := r.d.finishRecord(e); err != nil {
+		return nil, &ParseError{Line: line, Col: col, Msg: fmt.Sprintf("%s: %v", name, err)}
 	}
 	return e, nil
+}
+
+// readName reads the name of the next field. It returns nil at the end of the map.
+func (r *ednReader) readName(at int) (*column, error) {
+	s := r.s
+	if known := r.d.expected(at, s.buf[s.pos:s.end]); known != nil {
+		s.pos += len(known.lead)
+		return known.column, nil
+	}
+	base, begin, line := s.base, s.pos, s.line
+	more, err := s.nextEntry(1)
+	if err != nil || !more {
+		return nil, err
+	}
+	if r.key, err = s.readForm(r.key[:0], 1); err != nil {
+		return nil, err
+	}
+	name, _ := r.d.decodeText(r.key, "")
+	var lead []byte
+	if s.base == base && s.line == line && s.pos < s.end && s.buf[s.pos] == ' ' {
+		s.pos++
+		lead = s.buf[begin:s.pos]
+	}
+	return r.d.remember(at, r.d.columnNamed([]byte(name)), lead).column, nil
+}
+
+// readValue reads the value of a field. It stays in r.val until the event is complete.
+func (r *ednReader) readValue(m *member) (err error) {
+	start, usual := len(r.val), false
+	r.s.unclear = nil
+	in := r.s.buf[r.s.pos:r.s.end]
+	if n, digits := leadingNatural(in); n >= 0 && digits < len(in) && ednDelimiters[in[digits]] {
+		r.val, r.s.pos = append(r.val, in[:digits]...), r.s.pos+digits
+		m.value, m.natural = r.val[start:], n
+		return nil
+	}
+	if r.val, usual = r.s.readUsual(r.val); !usual {
+		r.val, err = r.s.readMapValue(r.val, 1)
+	}
+	m.value, m.natural, m.odd = r.val[start:], -1, !usual
+	return err
 }
 
 // WriteEDN writes the history in Jepsen's format, one map per line. ReadEDN

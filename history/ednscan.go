@@ -25,13 +25,14 @@ type ednScanner struct {
 	line      int
 	lineStart int // offset of the line's first byte
 	tok       []byte
+	numbers   []uint64 // memory for sortSet
 	// unclear is set if the last value could be confused with another one. The
 	// error explains the reason.
 	unclear error
 }
 
 func newEDNScanner(r io.Reader) *ednScanner {
-	return &ednScanner{r: r, buf: make([]byte, 256<<10), line: 1}
+	return &ednScanner{r: r, buf: make([]byte, bufferSize), line: 1}
 }
 
 // peek returns the next byte. peek returns false at the end of the input.
@@ -57,8 +58,10 @@ func (s *ednScanner) skip() {
 }
 
 func (s *ednScanner) errorf(format string, args ...any) error {
-	return &ParseError{Line: s.line, Col: s.base + s.pos - s.lineStart + 1, Msg: fmt.Sprintf(format, args...)}
+	return &ParseError{Line: s.line, Col: s.column(), Msg: fmt.Sprintf(format, args...)}
 }
+
+func (s *ednScanner) column() int { return s.base + s.pos - s.lineStart + 1 }
 
 // truncatedError returns the error for an input that ends too early or cannot
 // be read.
@@ -188,6 +191,89 @@ func (s *ednScanner) readForm(b []byte, depth int) ([]byte, error) {
 	return s.readAtom(b)
 }
 
+// readUsual is a faster readForm for the forms that most histories consist of: natural
+// numbers, nil, plain words, and lists and sets of these. The result has the canonical
+// form. For any other form, and at the end of the buffer, it reads nothing and returns false.
+func (s *ednScanner) readUsual(b []byte) ([]byte, bool) {
+	type list struct {
+		closing byte
+		start   int
+	}
+	var open [4]list
+	in, before, depth := s.buf[s.pos:s.end], len(b), 0
+	for i := 0; i < len(in); {
+		c := in[i]
+		switch i++; {
+		case c-'0' <= 9:
+			b = append(b, c)
+			for ; c != '0' && i < len(in) && in[i]-'0' <= 9; i++ {
+				b = append(b, in[i])
+			}
+			if i == len(in) || !ednDelimiters[in[i]] {
+				return b[:before], false
+			}
+		case c == ' ' || c == ',':
+			continue
+		case depth > 0 && c == open[depth-1].closing:
+			depth--
+			if b[len(b)-1] == ',' {
+				b = b[:len(b)-1]
+			}
+			if b = append(b, ']'); c == '}' {
+				s.sortSet(b[open[depth].start:])
+			}
+		case depth < len(open) && (c == '[' || c == '(' || c == '#' && i < len(in) && in[i] == '{'):
+			open[depth] = list{']', len(b)}
+			if c == '(' {
+				open[depth].closing = ')'
+			} else if c == '#' {
+				open[depth].closing = '}'
+				i++
+			}
+			b, depth = append(b, '['), depth+1
+			if i < len(in) && in[i]-'1' < 9 {
+				n := numberRun(in[i:], ' ')
+				b, i = append(b, in[i:i+n]...), i+n
+				for k, c := range b[len(b)-n:] {
+					b[len(b)-n+k] = max(c, ',') // a space comes before the comma, and digits after it
+				}
+			}
+			continue
+		case c == ':' || c == '"':
+			start := i
+			for b = append(b, '"'); i < len(in) && plainInWord[in[i]]; i++ {
+				b = append(b, in[i])
+			}
+			if i == start || i == len(in) || c == '"' && in[i] != '"' || !ednDelimiters[in[i]] {
+				return b[:before], false
+			}
+			if b = append(b, '"'); c == '"' {
+				i++
+			}
+		case c == 'n' && i+2 < len(in) && in[i] == 'i' && in[i+1] == 'l' && ednDelimiters[in[i+2]]:
+			b, i = append(b, "null"...), i+2
+		default:
+			return b[:before], false
+		}
+		if depth == 0 {
+			s.pos += i
+			return b, true
+		}
+		if b = append(b, ','); i < len(in) && in[i] == ' ' {
+			i++
+		}
+	}
+	return b[:before], false
+}
+
+// plainInWord has the bytes that are the same in a keyword and in a JSON string.
+var plainInWord = func() (plain [256]bool) {
+	for c := '!'; c <= '~'; c++ {
+		plain[c] = c != '\\' && !ednDelimiters[c]
+	}
+	return plain
+}()
+
 // appendText appends a text as a JSON string.
 func (s *ednScanner) appendText(b, text []byte) []byte {
 	if !utf8.Valid(text) {
@@ -211,8 +297,8 @@ func (s *ednScanner) readList(b []byte, closing byte, depth int) ([]byte, error)
 		case c == closing:
 			s.skip()
 			b = append(b, ']')
-			if closing == '}' && n > 1 && n <= maxSorted {
-				sortArray(b[start:])
+			if closing == '}' {
+				s.sortSet(b[start:])
 			}
 			return b, nil
 		}
@@ -229,12 +315,15 @@ func (s *ednScanner) readList(b []byte, closing byte, depth int) ([]byte, error)
 // become equal values. Larger sets occur only when a read returns a whole set.
 const maxSorted = 256
 
-// sortArray sorts the elements of a JSON array in place.
-func sortArray(b []byte) {
+// sortSet sorts the elements of a JSON array in place, by their texts.
+func (s *ednScanner) sortSet(b []byte) {
+	if s.sortShortNumbers(b[1 : len(b)-1]) {
+		return
+	}
 	var parts [][]byte
 	for i := 1; i < len(b)-1; i++ {
 		end, ok := skipValue(b, i)
-		if !ok {
+		if !ok || len(parts) == maxSorted {
 			return
 		}
 		parts = append(parts, b[i:end])
@@ -245,6 +334,35 @@ func sortArray(b []byte) {
 	}
 	slices.SortFunc(parts, bytes.Compare)
 	copy(b[1:], bytes.Join(parts, []byte{','}))
+}
+
+// sortShortNumbers is a faster sortSet for numbers of up to 8 digits, whose texts fit
+// into an integer. It returns false if there are other elements.
+func (s *ednScanner) sortShortNumbers(b []byte) bool {
+	all := s.numbers[:0]
+	for i := 0; i < len(b); i++ {
+		text, shift := uint64(0), 56
+		for ; i < len(b) && b[i] != ','; i, shift = i+1, shift-8 {
+			if b[i]-'0' > 9 || shift < 0 {
+				return false
+			}
+			text |= uint64(b[i]) << shift
+		}
+		if all = append(all, text); len(all) > maxSorted {
+			return true
+		}
+	}
+	slices.Sort(all)
+	b, s.numbers = b[:0], all
+	for i, text := range all {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		for ; text != 0; text <<= 8 {
+			b = append(b, byte(text>>56))
+		}
+	}
+	return true
 }
 
 // readMap reads a map, and appends it to b as a JSON object.

@@ -93,6 +93,7 @@ func (e *Event) UnmarshalJSON(b []byte) error {
 		return perr
 	}
 	*e = r.Event
+	e.Value = bytes.Clone(e.Value)
 	return nil
 }
 

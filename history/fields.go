@@ -14,7 +14,7 @@ import (
 )
 
 // record is one event of a file. record also tells which fields the event has
-// in the file.
+// in the file. Its values refer to memory that the next record overwrites.
 type record struct {
 	Event
 	seen  field           // the fields that the event has in the file
@@ -23,6 +23,10 @@ type record struct {
 	call  *callRecord     // set only if the record describes a whole call
 	fault *attachedFault  // set only if the record is a line of capstan attach
 	clock clock           // how the time is written; empty if it is a number or missing
+	odd   bool            // the value may differ from the form that Canonical writes
+	// journaled is true if the line has the form that the journal writes. Capstan reads
+	// whatever it has recorded itself.
+	journaled bool
 	// The field unknown holds the unrecognized fields: their names and values,
 	// alternately.
 	unknown []string
@@ -108,33 +112,20 @@ func Harmless(name string) bool {
 	return ok && beside == 0
 }
 
-// setField stores one field in the record. v is JSON without white space.
-// Except for the event's value, setField copies what it stores, because v may
-// be overwritten afterwards.
-func (d *decoder) setField(r *record, name string, v json.RawMessage) (err error) {
-	if d.ignore.has(name) {
-		return nil
+// setField stores one field in the record.
+func (d *decoder) setField(r *record, m *member) (err error) {
+	if !m.resolved {
+		d.resolve(m.column)
 	}
-	if d.first != nil {
-		d.first[name] = bytes.Clone(v)
-		return nil
-	}
-	if name == "capstan" {
-		return checkVersion(v)
-	}
-	field := d.names.find(name)
-	if r.call != nil {
-		if done, err := d.setCallField(r, name, field, v); done {
+	v, f := m.value, m.f
+	if r.call != nil && m.field != "" {
+		if done, err := d.setCallField(r, m); done {
 			return err
 		}
 	}
-	f := fieldOf(field)
 	switch {
 	case f == 0:
-		if !Harmless(name) { // notes that depend on other fields are checked later
-			r.unknown = append(r.unknown, name, string(v))
-		}
-		return nil
+		return d.setOther(r, m)
 	case r.seen&f != 0:
 		return errors.New("the operation has it twice")
 	}
@@ -145,15 +136,19 @@ func (d *decoder) setField(r *record, name string, v json.RawMessage) (err error
 	r.has |= f
 	switch f {
 	case fieldIndex:
-		r.Index, err = parsePosition(r, f, v)
+		if r.Index = int(m.natural); m.natural < 0 {
+			r.Index, err = parsePosition(r, f, v)
+		}
 	case fieldTime:
 		var n int
-		if t, clock, ok := parseDate(plainText(v)); ok {
+		if m.natural >= 0 && (d.names == nil || !d.names.seconds) {
+			n = int(m.natural)
+		} else if t, clock, ok := parseDate(plainText(v)); ok {
 			n, r.clock = int(t.UnixNano()), clock
 		} else if d.names != nil && d.names.seconds {
-			var m moment
-			m, err = parseMoment(v, time.Second, false)
-			n = int(m.ns)
+			var at moment
+			at, err = parseMoment(v, time.Second, false)
+			n = int(at.ns)
 		} else {
 			n, err = parsePosition(r, f, v)
 		}
@@ -163,24 +158,22 @@ func (d *decoder) setField(r *record, name string, v json.RawMessage) (err error
 		n, err = parseNatural(v)
 		r.Due = time.Duration(n)
 	case fieldProcess:
-		r.Process, err = d.parseProcess(v)
-	case fieldType:
-		var name string
-		var known bool
-		if name, err = d.decodeText(v, ":"); err == nil {
-			if r.Kind, known = kindOf(strings.ToLower(name)); !known {
-				err = r.Kind.UnmarshalText([]byte(name))
-			}
+		if r.Process = int(m.natural); m.natural < 0 || m.natural > math.MaxInt32 {
+			r.Process, err = d.parseProcess(m)
 		}
+	case fieldType:
+		r.Kind, err = d.parseKind(v)
 	case fieldF:
-		if r.F, err = d.decodeText(v, ":"); r.F == "" {
+		if r.F, err = d.textOf(m, ":"); r.F == "" {
 			r.has &^= f
 		}
-		if other, known := d.rename[r.F]; known {
-			r.F = other
+		if len(d.rename) > 0 {
+			if other, known := d.rename[r.F]; known {
+				r.F = other
+			}
 		}
 	case fieldNode:
-		r.Node, err = d.decodeText(v, "")
+		r.Node, err = d.textOf(m, "")
 	case fieldRefusal:
 		var name string
 		var known bool
@@ -190,14 +183,42 @@ func (d *decoder) setField(r *record, name string, v json.RawMessage) (err error
 			}
 		}
 	case fieldError:
-		r.Err, _ = d.decodeText(v, "") // if the text is broken, the readable part is good enough for a note
+		r.Err, _ = d.textOf(m, "") // if the text is broken, the readable part is good enough for a note
 	case fieldKey:
-		r.key, err = d.canonical(v)
-		r.key = d.copyValue(r.key)
+		r.key, err = d.canonical(v, m.odd)
 	case fieldValue:
-		r.Value = v
+		r.Value, r.odd = v, m.odd
 	}
 	return err
+}
+
+// setOther handles a field that is not a part of the event.
+func (d *decoder) setOther(r *record, m *member) error {
+	switch {
+	case m.ignored:
+	case d.first != nil:
+		d.first[m.name] = bytes.Clone(m.value)
+	case m.name == "capstan":
+		return checkVersion(m.value)
+	case !m.harmless: // notes that depend on other fields are checked later
+		r.unknown = append(r.unknown, m.name, string(m.value))
+	}
+	return nil
+}
+
+func (d *decoder) parseKind(v json.RawMessage) (Kind, error) {
+	switch string(v) {
+	case `"invoke"`:
+		return Invoke, nil
+	case `"ok"`:
+		return OK, nil
+	}
+	name, err := d.decodeText(v, ":")
+	kind, known := kindOf(strings.ToLower(name))
+	if err == nil && !known {
+		err = kind.UnmarshalText([]byte(name))
+	}
+	return kind, err
 }
 
 // finishRecord checks a record after all its fields were set.
@@ -216,15 +237,16 @@ func (d *decoder) finishRecord(r *record) (name string, err error) {
 	if r.Kind == Fail && r.Refusal == OtherRefusal {
 		r.Refusal = refusalIn(r.Err)
 	}
-	if r.Refusal != OtherRefusal && r.Kind != Fail {
+	if r.Refusal != OtherRefusal && r.Kind != Fail && !r.journaled {
 		return "refusal", fmt.Errorf("the operation is %s, but only failed operations have a refusal", r.Kind)
 	}
-	if r.Process != Nemesis {
-		if r.Value, err = d.canonical(r.Value); err != nil {
+	if r.Value == nil {
+		r.Value = jsonNull
+	} else if r.Process != Nemesis && (r.odd || d.textNumbers || r.Value[0] == '"' && !r.journaled) {
+		if r.Value, err = d.canonical(r.Value, r.odd); err != nil {
 			return "value", err
 		}
 	}
-	r.Value = d.copyValue(r.Value)
 	if r.call != nil {
 		if d.names.inInput {
 			r.dropZeros()
@@ -357,8 +379,7 @@ func unknownFieldError(r *record, name, differs string) error {
 
 // parseNatural reads a natural number. parseNatural also accepts 1e9 and "12".
 func parseNatural(raw json.RawMessage) (int64, error) {
-	c := cursor{b: raw, ok: true}
-	if n := c.readInteger(); c.ok && c.i == len(raw) {
+	if n := naturalOf(raw); n >= 0 {
 		return n, nil
 	}
 	exact := json.RawMessage(plainText(raw))
@@ -381,16 +402,16 @@ func parseNatural(raw json.RawMessage) (int64, error) {
 
 // parseProcess reads the number of a process. A name, or a number that is too
 // large, gets a provisional number.
-func (d *decoder) parseProcess(raw json.RawMessage) (int, error) {
-	c := cursor{b: raw, ok: true}
-	if n := c.readInteger(); c.ok && c.i == len(raw) && n <= math.MaxInt32 {
-		return int(n), nil
-	}
+func (d *decoder) parseProcess(m *member) (int, error) {
 	var name string
+	raw := m.value
 	if raw[0] == '"' {
-		text, err := d.decodeText(raw, ":")
+		text, err := d.textOf(m, ":")
 		if err != nil || text == "nemesis" {
 			return Nemesis, err
+		}
+		if d.clients != nil && d.clients.numbers[text] != 0 {
+			return d.clients.numbers[text], nil
 		}
 		name = text
 	} else if isNumber(raw) {

@@ -30,8 +30,9 @@ type File struct {
 	// TextNumbers takes each number that is written as a text, like "83", as a number.
 	TextNumbers bool
 
-	file *os.File
-	size int64
+	file   *os.File
+	size   int64
+	memory int64 // for the history; 0 means all that is available
 }
 
 // Stdin is the path that stands for standard input.
@@ -123,15 +124,19 @@ func (f *File) Read(ignore ...string) (*History, Format, error) {
 	if err != nil {
 		return &History{}, format, err
 	}
+	b := f.newBuilder(format, ignore)
+	fields := ignoreFields(ignore)
+	h, err := b.build(f.readEvents(b, format, fields))
+	f.Unused = fields.unused()
+	return h, format, InFile(f.Name, err)
+}
+
+func (f *File) newBuilder(format Format, ignore []string) *historyBuilder {
 	// The first record shows what the names of the fields mean. If it has a mistake,
 	// the second reading reports the mistake.
 	first := historyBuilder{first: map[string]json.RawMessage{}, spelling: spelling{f.Rename, f.TextNumbers}}
 	_ = f.readEvents(&first, format, ignoreFields(ignore))
-	b := historyBuilder{size: f.size, names: newFieldNames(first.first), spelling: first.spelling}
-	fields := ignoreFields(ignore)
-	h, err := b.build(f.readEvents(&b, format, fields))
-	f.Unused = fields.unused()
-	return h, format, InFile(f.Name, err)
+	return &historyBuilder{progress: progress{size: f.size, memory: f.memory}, names: newFieldNames(first.first), spelling: first.spelling}
 }
 
 // format recognizes the format of the file.

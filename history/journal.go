@@ -193,11 +193,14 @@ func (j *Journal) sortByTime() error {
 	}
 	defer f.Close()
 	h := &History{}
-	for r, err := range scanLines(f, decoder{}) {
-		if err != nil {
-			return fmt.Errorf("sort journal: %w", err)
-		}
+	var values valueStore
+	err = eachLine(f, &decoder{}, func(r *record) error {
+		r.Value = values.keep(r.Value)
 		h.Events = append(h.Events, r.Event)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("sort journal: %w", err)
 	}
 	h.Sort()
 	for i := range h.Events {

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sort"
+	"strings"
 )
 
 // Format is the syntax of a history file.
@@ -129,7 +131,19 @@ func beginsWithLine(b []byte) bool {
 
 // readValues reads JSON objects, in an array or one after the other.
 func (s *historyBuilder) readValues(r io.Reader, ignore ignoredFields, array bool) error {
-	in := &lineIndex{r: r}
+	buffered, d := bufio.NewReaderSize(s.counted(r), 4*bufferSize), s.decoder(ignore)
+	in := &lineIndex{}
+	some, err := s.readUsualValues(buffered, d, array, in)
+	if err != nil {
+		return err
+	}
+	// Package json reads the rest, and explains mistakes. In an array, it must first get
+	// to the state after an element.
+	resume := ""
+	if some && array {
+		resume = "[{}"
+	}
+	in.r, in.column = io.MultiReader(strings.NewReader(resume), buffered), in.column-len(resume)
 	dec := json.NewDecoder(in)
 	wrong := func(offset int64, err error) error {
 		p := &ParseError{Msg: err.Error()}
@@ -144,7 +158,11 @@ func (s *historyBuilder) readValues(r io.Reader, ignore ignoredFields, array boo
 			return wrong(dec.InputOffset(), err)
 		}
 	}
-	d := s.decoder(ignore)
+	if resume != "" {
+		if err := dec.Decode(new(struct{})); err != nil {
+			return wrong(dec.InputOffset(), err)
+		}
+	}
 	for dec.More() {
 		var raw json.RawMessage
 		if err := dec.Decode(&raw); err != nil {
@@ -168,11 +186,52 @@ func (s *historyBuilder) readValues(r io.Reader, ignore ignoredFields, array boo
 	return nil
 }
 
+// readUsualValues reads JSON objects until something else comes, like the end of the
+// array. It moves `at` to the end of the last object.
+func (s *historyBuilder) readUsualValues(in *bufio.Reader, d *decoder, array bool, at *lineIndex) (some bool, err error) {
+	for {
+		b, _ := in.Peek(max(in.Buffered(), bufferSize)) // an error comes again in the next read
+		begin := skipBlanks(b, 0)
+		if array {
+			if begin == len(b) || some && b[begin] != ',' || !some && b[begin] != '[' {
+				return some, nil
+			}
+			begin = skipBlanks(b, begin+1)
+		}
+		n, ok := d.split(b[begin:])
+		if !ok {
+			return some, nil
+		}
+		r, wrong := d.decodeObject(b[begin : begin+n])
+		if wrong != nil {
+			return some, nil
+		}
+		at.skip(b[:begin])
+		r.Line = int32(at.lines + 1)
+		at.skip(b[begin : begin+n])
+		if err := s.add(r); err != nil {
+			return true, err
+		}
+		some = true
+		_, _ = in.Discard(begin + n) // these bytes are in the buffer
+	}
+}
+
 // lineIndex records where the lines of its input begin.
 type lineIndex struct {
 	r      io.Reader
 	n      int64
 	starts []int64 // from the second line on
+	// Before the input, there are `lines` whole lines and `column` more bytes.
+	lines, column int
+}
+
+// skip adds a text to what comes before the input.
+func (l *lineIndex) skip(b []byte) {
+	if n := bytes.Count(b, []byte("\n")); n > 0 {
+		l.lines, l.column = l.lines+n, -bytes.LastIndexByte(b, '\n')-1
+	}
+	l.column += len(b)
 }
 
 func (l *lineIndex) Read(p []byte) (int, error) {
@@ -188,9 +247,9 @@ func (l *lineIndex) Read(p []byte) (int, error) {
 
 func (l *lineIndex) position(offset int64) (line, col int) {
 	i := sort.Search(len(l.starts), func(i int) bool { return l.starts[i] > offset })
-	start := int64(0)
+	start := int64(-l.column)
 	if i > 0 {
 		start = l.starts[i-1]
 	}
-	return i + 1, int(offset-start) + 1
+	return l.lines + i + 1, int(offset-start) + 1
 }

@@ -110,7 +110,7 @@ func CompletionOnly(h *History) bool {
 // then also returns the calls before the error. After an info event, a process
 // may make another call.
 func Pairs(h *History) ([]Pair, error) {
-	pairs := make([]Pair, 0, len(h.Events)/2)
+	pairs := make([]Pair, 0, len(h.Events)/2+len(h.Events)/64)
 	if CompletionOnly(h) {
 		for i := range h.Events {
 			if e := &h.Events[i]; e.Process != Nemesis {
@@ -119,19 +119,20 @@ func Pairs(h *History) ([]Pair, error) {
 		}
 		return pairs, nil
 	}
-	open := map[int]int{} // process -> position in pairs
+	var open byProcess[int] // 1 + the position in pairs
 	for i := range h.Events {
 		e := &h.Events[i]
 		if e.Process == Nemesis {
 			continue
 		}
-		at, busy := open[e.Process]
+		call := open.of(e.Process)
+		at, busy := *call-1, *call > 0
 		if e.Kind == Invoke {
 			if busy {
 				return pairs, &MalformedError{Event: *e, Msg: fmt.Sprintf("the process invokes again while its call of event %d is in flight", pairs[at].Invoke.Index)}
 			}
-			open[e.Process] = len(pairs)
 			pairs = append(pairs, Pair{Invoke: e})
+			*call = len(pairs)
 			continue
 		}
 		if !busy {
@@ -141,7 +142,7 @@ func Pairs(h *History) ([]Pair, error) {
 			return pairs, &MalformedError{Event: *e, Msg: fmt.Sprintf("completes %s, which was invoked at event %d", inv.F, inv.Index)}
 		}
 		pairs[at].Complete = e
-		delete(open, e.Process)
+		*call = 0
 	}
 	return pairs, nil
 }

@@ -3,14 +3,11 @@ package history
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"os"
 	"slices"
-	"time"
 )
 
 // MaxLine is the length of the longest line that Read accepts.
@@ -57,7 +54,7 @@ func ReadFile(path string) (*History, error) {
 		return &History{}, fmt.Errorf("read history: %w", err)
 	}
 	defer f.Close()
-	b := historyBuilder{size: sizeOf(f)}
+	b := historyBuilder{progress: progress{size: sizeOf(f)}}
 	h, err := b.build(b.readLines(f, nil))
 	return h, InFile(path, err)
 }
@@ -92,15 +89,7 @@ func Read(r io.Reader, ignore ...string) (*History, error) {
 }
 
 func (s *historyBuilder) readLines(r io.Reader, ignore ignoredFields) error {
-	for ev, err := range scanLines(&countingReader{r, &s.read}, s.decoder(ignore)) {
-		if err == nil {
-			err = s.add(ev)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return eachLine(s.counted(r), s.decoder(ignore), s.add)
 }
 
 // ignoredFields has the names of the fields that are treated as missing. The
@@ -144,46 +133,29 @@ func sizeOf(f *os.File) int64 {
 	return info.Size()
 }
 
-// countingReader counts the bytes that were read.
-type countingReader struct {
-	r io.Reader
-	n *int64
-}
-
-func (c *countingReader) Read(p []byte) (int, error) {
-	n, err := c.r.Read(p)
-	*c.n += int64(n)
-	return n, err
-}
-
-// scanLines reads JSON lines one at a time, and keeps none of them in memory.
-// scanLines yields at most one error, as the last item.
-func scanLines(r io.Reader, d decoder) iter.Seq2[record, error] {
-	return func(yield func(record, error) bool) {
-		in := lineReader{r: bufio.NewReaderSize(r, 256<<10)}
-		for {
-			b, err := in.next()
-			if err == io.EOF {
-				return
+// eachLine decodes JSON lines one at a time, until `use` returns an error.
+func eachLine(r io.Reader, d *decoder, use func(*record) error) error {
+	in := lineReader{r: bufio.NewReaderSize(r, bufferSize)}
+	for {
+		b, err := in.next()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		ev, perr := d.decodeLine(b)
+		if perr != nil {
+			perr.Line = in.line
+			perr.Col += in.indent
+			if perr.Truncated = perr.Truncated && in.last; perr.Truncated {
+				perr.Msg = "the last line is cut off: " + perr.Msg
 			}
-			if err != nil {
-				yield(record{}, err)
-				return
-			}
-			ev, perr := d.decodeLine(b)
-			if perr != nil {
-				perr.Line = in.line
-				perr.Col += in.indent
-				if perr.Truncated = perr.Truncated && in.last; perr.Truncated {
-					perr.Msg = "the last line is cut off: " + perr.Msg
-				}
-				yield(record{}, perr)
-				return
-			}
-			ev.Line = int32(in.line)
-			if !yield(ev, nil) {
-				return
-			}
+			return perr
+		}
+		ev.Line = int32(in.line)
+		if err := use(ev); err != nil {
+			return err
 		}
 	}
 }
@@ -206,10 +178,11 @@ func (l *lineReader) next() ([]byte, error) {
 		if l.line == 1 {
 			b = bytes.TrimPrefix(b, []byte("\xef\xbb\xbf"))
 		}
-		trimmed := bytes.TrimLeft(b, " \t\r\n")
-		l.indent = len(b) - len(trimmed)
-		if trimmed = bytes.TrimRight(trimmed, " \t\r\n"); len(trimmed) > 0 {
-			return trimmed, nil
+		if l.indent = skipBlanks(b, 0); l.indent < len(b) {
+			for isBlank(b[len(b)-1]) {
+				b = b[:len(b)-1]
+			}
+			return b[l.indent:], nil
 		}
 	}
 }
@@ -238,26 +211,4 @@ func (l *lineReader) rawLine() ([]byte, error) {
 			return l.long, nil
 		}
 	}
-}
-
-func byTime(a, b Event) int { return cmp.Compare(a.Time, b.Time) }
-
-// Sort sorts the events by time. Events with equal times keep their order. The
-// events of one process also keep their order. If an event has an earlier time
-// than the previous event of its process, it gets the time of the previous
-// event. A call can therefore not end before it began. The indexes do not
-// change.
-func (h *History) Sort() {
-	if slices.IsSortedFunc(h.Events, byTime) {
-		return
-	}
-	latest := map[int]time.Duration{}
-	for i := range h.Events {
-		e := &h.Events[i]
-		if t, ok := latest[e.Process]; ok && t > e.Time {
-			e.Time = t
-		}
-		latest[e.Process] = e.Time
-	}
-	slices.SortStableFunc(h.Events, byTime)
 }

@@ -2,6 +2,8 @@ package history
 
 import (
 	"bytes"
+	"encoding/binary"
+	"math/bits"
 	"unicode/utf8"
 )
 
@@ -15,9 +17,12 @@ func skipValue(b []byte, i int) (end int, ok bool) {
 	return s.value(b, i, 0)
 }
 
-// A skipper finds the ends of JSON values without white space. `odd` is true if
-// a value may differ from the form that Canonical writes.
-type skipper struct{ odd bool }
+// A skipper finds the ends of JSON values.
+type skipper struct {
+	blanks bool // white space between tokens is allowed
+	spaced bool // there was such white space
+	odd    bool // a value may differ from the form that Canonical writes
+}
 
 func (s *skipper) value(b []byte, i, depth int) (int, bool) {
 	if i >= len(b) || depth > maxDepth {
@@ -26,10 +31,10 @@ func (s *skipper) value(b []byte, i, depth int) (int, bool) {
 	switch c := b[i]; {
 	case c == '"':
 		return s.quoted(b, i)
-	case c == '-' || c >= '0' && c <= '9':
-		return s.number(b, i)
 	case c == '[':
 		return s.array(b, i, depth)
+	case c == '-' || c >= '0' && c <= '9':
+		return s.number(b, i)
 	case c == '{':
 		return s.object(b, i, depth)
 	case c == 'n':
@@ -39,7 +44,42 @@ func (s *skipper) value(b []byte, i, depth int) (int, bool) {
 	case c == 'f':
 		return skipWord(b, i, "false")
 	}
+	if next := s.gap(b, i); next > i {
+		return s.value(b, next, depth)
+	}
 	return i, false
+}
+
+// gap skips the white space at b[i], if white space is allowed.
+func (s *skipper) gap(b []byte, i int) int {
+	for s.blanks && i < len(b) && isBlank(b[i]) {
+		s.spaced = true
+		i++
+	}
+	return i
+}
+
+func isBlank(c byte) bool { return c <= ' ' && (c == ' ' || c == '\t' || c == '\r' || c == '\n') }
+
+func skipBlanks(b []byte, i int) int {
+	for i < len(b) && isBlank(b[i]) {
+		i++
+	}
+	return i
+}
+
+// appendCompact appends valid JSON without the white space between its tokens.
+func appendCompact(b, v []byte) []byte {
+	for i := 0; i < len(v); i++ {
+		switch c := v[i]; {
+		case c == '"':
+			end := endOf(v, i)
+			b, i = append(b, v[i:end]...), end-1
+		case c > ' ':
+			b = append(b, c)
+		}
+	}
+	return b
 }
 
 func skipWord(b []byte, i int, word string) (int, bool) {
@@ -50,63 +90,92 @@ func skipWord(b []byte, i int, word string) (int, bool) {
 }
 
 func (s *skipper) array(b []byte, i, depth int) (int, bool) {
-	i++
-	if i < len(b) && b[i] == ']' {
+	if i = s.gap(b, i+1); i < len(b) && b[i] == ']' {
 		return i + 1, true
 	}
-	for {
+	for i < len(b) {
+		if b[i]-'1' < 9 { // most elements are natural numbers
+			i += numberRun(b[i:], ',')
+			end := i
+			if i < len(b) && b[i] != '0' {
+				end = skipDigits(b, i)
+			}
+			if end > i && end < len(b) && b[end] == ',' {
+				i = end + 1
+				continue
+			}
+			if end > i && end < len(b) && b[end] == ']' {
+				return end + 1, true
+			}
+		}
 		var ok bool
-		if i, ok = s.value(b, i, depth+1); !ok || i >= len(b) {
+		if i, ok = s.value(b, i, depth+1); !ok {
 			return i, false
 		}
-		switch b[i] {
-		case ',':
-			i++
-		case ']':
-			return i + 1, true
-		default:
-			return i, false
+		if i = s.gap(b, i); i == len(b) || b[i] != ',' {
+			return skipWord(b, i, "]")
 		}
+		i++
 	}
+	return i, false
+}
+
+// numberRun returns the length of a text at the beginning of b that consists of positive
+// numbers, each followed by one separator. It looks at eight bytes at once, and marks
+// bytes by their highest bit.
+func numberRun(b []byte, separator byte) (n int) {
+	const ones, high = 0x0101010101010101, 0x8080808080808080
+	atLeast := func(w, least uint64) uint64 { return (w&^high + (0x80-least)*ones | w) & high }
+	starts := uint64(0x80)
+	for i := 0; i+8 <= len(b); i += 8 {
+		w := binary.LittleEndian.Uint64(b[i:])
+		digits, separators := w^'0'*ones, high&^atLeast(w^uint64(separator)*ones, 1)
+		starts |= separators << 8
+		wrong := atLeast(digits, 10)&^separators | starts&(separators|^atLeast(digits, 1))
+		if right := separators & (wrong - 1) &^ wrong; right != 0 {
+			n = i + bits.Len64(right)/8
+		}
+		if wrong != 0 {
+			break
+		}
+		starts = separators >> 56
+	}
+	return n
 }
 
 func (s *skipper) object(b []byte, i, depth int) (int, bool) {
-	i++
-	if i < len(b) && b[i] == '}' {
+	if i = s.gap(b, i+1); i < len(b) && b[i] == '}' {
 		return i + 1, true
 	}
 	var last []byte
-	for {
-		var ok bool
-		if i >= len(b) || b[i] != '"' {
+	for i < len(b) && b[i] == '"' {
+		end, ok := s.quoted(b, i)
+		if !ok {
+			return end, false
+		}
+		s.odd = s.odd || bytes.Compare(last, b[i:end]) >= 0
+		last = b[i:end]
+		if i, ok = skipWord(b, s.gap(b, end), ":"); !ok {
 			return i, false
 		}
-		start := i
-		if i, ok = s.quoted(b, i); !ok || i >= len(b) || b[i] != ':' {
+		if i, ok = s.value(b, i, depth+1); !ok {
 			return i, false
 		}
-		s.odd = s.odd || bytes.Compare(last, b[start:i]) >= 0
-		last = b[start:i]
-		if i, ok = s.value(b, i+1, depth+1); !ok || i >= len(b) {
-			return i, false
+		if i = s.gap(b, i); i == len(b) || b[i] != ',' {
+			return skipWord(b, i, "}")
 		}
-		switch b[i] {
-		case ',':
-			i++
-		case '}':
-			return i + 1, true
-		default:
-			return i, false
-		}
+		i = s.gap(b, i+1)
 	}
+	return i, false
 }
 
 func (s *skipper) quoted(b []byte, i int) (int, bool) {
-	start := i
+	start, seen := i, byte(0)
 	for i++; i < len(b); i++ {
+		seen |= b[i]
 		switch c := b[i]; {
 		case c == '"':
-			return i + 1, utf8.Valid(b[start:i])
+			return i + 1, seen < utf8.RuneSelf || utf8.Valid(b[start:i])
 		case c < 0x20:
 			return i, false
 		case c == '\\':

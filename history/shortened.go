@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -16,8 +17,9 @@ type shortenedNumbers struct {
 
 // longNumbers describes the numbers of one column that have more than 15 digits.
 type longNumbers struct {
-	first *ParseError // about the first one
-	most  int         // the most digits before the zeros at the end
+	matter bool        // the column has clients, keys, values or times
+	first  *ParseError // about the first one
+	most   int         // the most digits before the zeros at the end
 }
 
 var scientific = regexp.MustCompile(`^-?[0-9]([.,][0-9]+)?E\+[0-9]+$`)
@@ -29,22 +31,19 @@ var errShortened = errors.New("which a spreadsheet has probably shortened, so di
 // read looks at the cells that name clients, keys, values and times.
 func (s *shortenedNumbers) read(line int, names, cells []string) error {
 	if s.columns == nil {
-		s.columns = make([]longNumbers, len(names))
+		for _, name := range names {
+			matter := slices.Contains([]string{"process", "key", "value", "input", "output", "time", "start", "end"}, s.names.find(name))
+			s.columns = append(s.columns, longNumbers{matter: matter})
+		}
 	}
 	for i, cell := range cells {
-		switch s.names.find(names[i]) {
-		case "process", "key", "value", "input", "output", "time", "start", "end":
-		default:
-			continue
-		}
-		cell = strings.TrimSpace(cell)
-		if len(cell) < 5 {
+		if !s.columns[i].matter || len(cell) < 5 {
 			continue
 		}
 		wrong := func() *ParseError {
 			return &ParseError{Line: line, Unclear: true, Msg: fmt.Sprintf("%s: got %s, %v", names[i], cell, errShortened)}
 		}
-		if scientific.MatchString(cell) {
+		if strings.Contains(cell, "E+") && scientific.MatchString(cell) {
 			return wrong()
 		}
 		digits := strings.TrimPrefix(cell, "-")

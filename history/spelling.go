@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 )
@@ -12,10 +13,13 @@ type spelling struct {
 }
 
 // canonical is like Canonical, and also applies the option textNumbers. It returns an
-// error for a number that a spreadsheet has shortened.
-func (s spelling) canonical(v json.RawMessage) (json.RawMessage, error) {
-	v, err := Canonical(v)
-	if n := len(v); err == nil && n > 5 && v[0] == '"' && scientific.Match(v[1:n-1]) {
+// error for a number that a spreadsheet has shortened. If odd is false, v already has the
+// canonical form.
+func (s spelling) canonical(v json.RawMessage, odd bool) (_ json.RawMessage, err error) {
+	if odd {
+		v, err = Canonical(v)
+	}
+	if n := len(v); err == nil && n > 5 && v[0] == '"' && bytes.Contains(v, []byte("E+")) && scientific.Match(v[1:n-1]) {
 		return v, fmt.Errorf("got %s, %w", v, errShortened)
 	}
 	if err != nil || !s.textNumbers {

@@ -41,8 +41,8 @@ func NewTable(h *History) (*Table, error) {
 // pairUp fills in the fields invoke and complete, and returns the number of
 // each call's key. The calls are in the order of their invocations.
 func (t *Table) pairUp() (of []int32, err error) {
-	at := map[string]int32{} // key -> its number
-	open := map[int]int32{}  // process -> call
+	at := map[string]int32{}  // key -> its number
+	var open byProcess[int32] // 1 + the number of the call
 	calls := len(t.h.Events)/2 + 1
 	t.invoke, t.complete, of = make([]int32, 0, calls), make([]int32, 0, calls), make([]int32, 0, calls)
 	if !t.keyed {
@@ -53,12 +53,13 @@ func (t *Table) pairUp() (of []int32, err error) {
 		if e.Process == Nemesis {
 			continue
 		}
-		call, busy := open[e.Process]
+		current := open.of(e.Process)
+		call, busy := *current-1, *current > 0
 		switch {
 		case e.Kind == Invoke && busy:
 			return nil, &MalformedError{Event: *e, Msg: fmt.Sprintf("the process invokes again while its call of event %d is in flight", t.h.Events[t.invoke[call]].Index)}
 		case e.Kind == Invoke:
-			open[e.Process] = int32(len(t.invoke))
+			*current = int32(len(t.invoke)) + 1
 			t.invoke, t.complete = append(t.invoke, int32(i)), append(t.complete, -1)
 			of = append(of, t.keyNumber(e, at))
 		case !busy:
@@ -71,7 +72,7 @@ func (t *Table) pairUp() (of []int32, err error) {
 				return nil, &MalformedError{Event: *e, Msg: fmt.Sprintf("key: %.60s, but event %d invoked this operation on %.60s", key, t.h.Events[t.invoke[call]].Index, t.Keys[of[call]])}
 			}
 			t.complete[call] = int32(i)
-			delete(open, e.Process)
+			*current = 0
 		}
 	}
 	return of, nil

@@ -29,13 +29,13 @@ var (
 )
 
 // ReadAny reads a file of transactions whose kind is unknown. ReadAny returns
-// nil if the file contains anything else, or if its format is unusual.
+// nil if the file contains anything else, or if it must be read as a whole.
 func ReadAny(f *history.File) *Log {
 	begin, err := io.ReadAll(io.NewSectionReader(f, 0, 64<<10))
 	if err != nil || !firstSteps.Match(begin) {
 		return nil
 	}
-	return txnlog.ReadFast(f, addsElement.Match(begin))
+	return txnlog.Stream(f, addsElement.Match(begin))
 }
 
 // ReadLog reads the transactions of one kind from a history.

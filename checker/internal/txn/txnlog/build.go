@@ -2,444 +2,185 @@ package txnlog
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
 	"math"
 	"slices"
-	"sort"
-	"strconv"
+	"time"
+
+	"github.com/capstan-dev/capstan/history"
 )
 
-// builder builds a log, or a part of one. The operations must be added in the
-// order of the history.
+// builder builds a log from the events of a history, one at a time.
 type builder struct {
-	log    Log
+	log  Log
+	sets bool // the history contains sets, not lists
+
+	processes numberIndex // the position of each process in calls
+	calls     []call
+	// invoked and loose are true if there was an invocation, and a completion without one.
+	invoked, loose bool
+	timed          bool // the time of some event is not its position
+
 	keys   []keyLists
 	number numberIndex      // number of each key whose name is a natural number
 	named  map[string]int32 // number of each other key, by its name in JSON
 	texts  map[string]int32 // position in log.Texts of each value, by its JSON
 	nodes  map[string]int32
 	lists  bool // the history contains lists
-	sets   bool // the history contains sets, not lists
 	strays []stray
 	buf    []Value
-	room   []byte // buffer for the text of a value
-	// `reads` says where the results of reads are in the text of the last
-	// transaction. The list contains two positions for each result: its
-	// beginning and its end.
-	reads []int
+	// results says where the results of reads begin and end in the text of the last
+	// transaction.
+	results [][2]int
 }
 
-// keyLists holds the lists that were read from a key. Almost always, each of
-// these lists is the beginning of the longest list, and `others` is empty.
-type keyLists struct {
-	chain
-	others []chain
-}
-
-// chain is a list that was read from a key. Each list that was read from a key
-// is the beginning of one of the key's chains.
-type chain struct {
-	values []Value
-	// `text` holds the elements as they are written in the file. `ends` holds
-	// the position in this text where each element ends. Other reads usually
-	// contain the same text, which is then not parsed again.
-	text []byte
-	ends []int32
-}
-
-// stray is a read of a list that belongs to one of keyLists.others.
-type stray struct{ mop, chain int32 }
-
-// numberIndex maps numbers to positions, and is fast for small numbers.
-type numberIndex struct {
-	pages []*page         // for numbers below smallest
-	large map[int64]int32 // for all others
-}
-
-// page holds the positions for 1024 consecutive numbers. Each entry is 1 + the
-// position.
-type page [1 << 10]int32
-
-const smallest = 1 << 20
-
-func (x *numberIndex) get(n int64) (int32, bool) {
-	if uint64(n) >= smallest {
-		at, ok := x.large[n]
-		return at, ok
-	}
-	in := int(n) / len(page{})
-	if in >= len(x.pages) || x.pages[in] == nil {
-		return 0, false
-	}
-	at := x.pages[in][int(n)%len(page{})]
-	return at - 1, at > 0
-}
-
-func (x *numberIndex) set(n int64, at int32) {
-	if uint64(n) >= smallest {
-		if x.large == nil {
-			x.large = map[int64]int32{}
-		}
-		x.large[n] = at
-		return
-	}
-	in := int(n) / len(page{})
-	if more := in + 1 - len(x.pages); more > 0 {
-		x.pages = append(x.pages, make([]*page, more)...)
-	}
-	if x.pages[in] == nil {
-		x.pages[in] = new(page)
-	}
-	x.pages[in][int(n)%len(page{})] = at + 1
-}
-
-// parseMops parses the micro-operations of a transaction. If `ok` is false, it
-// skips the results of reads, because they have no meaning then.
-func (b *builder) parseMops(s *scanner, ok bool) error {
-	if c := s.nextByte(); c != '[' && c != '(' {
-		return errUnusual
-	}
-	s.i++
-	for {
-		c := s.nextByte()
-		if c == ']' || c == ')' {
-			s.i++
-			return nil
-		}
-		if c != '[' && c != '(' {
-			return errUnusual
-		}
-		s.i++
-		if err := b.parseMop(s, ok); err != nil {
-			return err
-		}
-		if c := s.nextByte(); c != ']' && c != ')' {
-			return errUnusual
-		}
-		s.i++
-	}
-}
-
-// parseMop parses one micro-operation after its opening bracket.
-func (b *builder) parseMop(s *scanner, ok bool) error {
-	f, there := s.parseWord()
-	if !there {
-		return errUnusual
-	}
-	fun := string(f)
-	switch fun {
-	case "read":
-		fun = "r"
-	case "write":
-		fun = "w"
-	}
-	key, err := b.parseKey(s)
-	if err != nil {
-		return err
-	}
-	m := Mop{Key: key}
-	switch fun {
-	case "append", "add", "w":
-		switch {
-		case fun == "append":
-			m.Fun, b.lists = Append, true
-		case fun == "w":
-			m.Fun = Write
-		case b.sets:
-			m.Fun = Add
-		default:
-			return errUnusual
-		}
-		if m.Value, err = b.parseValue(s); err != nil {
-			return err
-		}
-	case "r":
-		s.nextByte()
-		b.reads = append(b.reads, s.i)
-		if m, err = b.parseRead(s, m, ok); err != nil {
-			return err
-		}
-		b.reads = append(b.reads, s.i)
-	default:
-		return errUnusual
-	}
-	b.log.Mops = append(b.log.Mops, m)
-	return nil
-}
-
-// parseRead parses the result of a read. If the read has no result, parseRead
-// returns nil as the result, as Elle does.
-func (b *builder) parseRead(s *scanner, m Mop, ok bool) (Mop, error) {
-	c := s.nextByte()
-	if !ok {
-		m.Fun, m.Value = Blind, Nil
-		if c != ']' && c != ')' {
-			if _, fine := s.skipForm(); !fine {
-				return m, errUnusual
-			}
-		}
-		return m, nil
-	}
-	if b.sets {
-		return b.parseSet(s, m)
-	}
-	if c == ']' || c == ')' {
-		m.Fun, m.Value = Read, Nil
-		return m, nil
-	}
-	if c == '[' || c == '(' {
-		b.lists = true
-		return b.parseList(s, m)
-	}
-	var err error
-	m.Fun = Read
-	m.Value, err = b.parseValue(s)
-	return m, err
-}
-
-// parseSet parses a set: #{1 2}, [1 2], or nil for the empty set.
-func (b *builder) parseSet(s *scanner, m Mop) (Mop, error) {
-	m.Fun = Set
-	if s.skipNull() || byteKinds[s.nextByte()]&closes != 0 {
-		return m, nil
-	}
-	if s.acceptByte('#') && (s.i == len(s.b) || s.b[s.i] != '{') {
-		return m, errUnusual
-	}
-	if byteKinds[s.nextByte()]&opens == 0 {
-		return m, errUnusual
-	}
-	s.i++
-	var values []Value
-	for byteKinds[s.nextByte()]&closes == 0 {
-		v, err := b.parseValue(s)
-		if err != nil {
-			return m, err
-		}
-		values = append(values, v)
-	}
-	s.i++
-	if len(values) > 0 {
-		m.Value = Value(len(b.log.Sets))
-		b.log.Sets = append(b.log.Sets, values)
-	}
-	return m, nil
-}
-
-// parseKey returns the number of the next key in the text.
-func (b *builder) parseKey(s *scanner) (int32, error) {
-	if n, ok := s.parseInteger(); ok {
-		return b.numberKey(n), nil
-	}
-	name, err := s.parseValue(&b.room)
-	if err != nil {
-		return 0, err
-	}
-	return b.keyNamed(name), nil
-}
-
-func (b *builder) numberKey(n int64) int32 {
-	at, known := b.number.get(n)
-	if !known {
-		at = b.newKey(strconv.FormatInt(n, 10))
-		b.number.set(n, at)
-	}
-	return at
-}
-
-// keyNamed returns the number of the key with this name. The name is given as
-// JSON.
-func (b *builder) keyNamed(name []byte) int32 {
-	s := scanner{b: name}
-	if n, ok := s.parseInteger(); ok {
-		return b.numberKey(n)
-	}
-	at, known := b.named[string(name)]
-	if !known {
-		if b.named == nil {
-			b.named = map[string]int32{}
-		}
-		at = b.newKey(string(name))
-		b.named[string(name)] = at
-	}
-	return at
-}
-
-func (b *builder) newKey(name string) int32 {
-	b.log.Keys = append(b.log.Keys, name)
-	b.keys = append(b.keys, keyLists{})
-	return int32(len(b.log.Keys) - 1)
-}
-
-// parseValue parses an element or the value of a register.
-func (b *builder) parseValue(s *scanner) (Value, error) {
-	start := s.i
-	if n, ok := s.parseInteger(); ok && n <= math.MaxInt32 {
-		return Value(n), nil
-	}
-	s.i = start
-	if s.skipNull() {
-		return Nil, nil
-	}
-	name, err := s.parseValue(&b.room)
-	if err != nil {
-		return 0, err
-	}
-	return b.valueNamed(name), nil
-}
-
-// valueNamed returns the Value that stands for this JSON.
-func (b *builder) valueNamed(name []byte) Value {
-	s := scanner{b: name}
-	if n, ok := s.parseInteger(); ok && n <= math.MaxInt32 {
-		return Value(n)
-	}
-	if string(name) == "null" {
-		return Nil
-	}
-	at, known := b.texts[string(name)]
-	if !known {
-		if b.texts == nil {
-			b.texts = map[string]int32{}
-		}
-		at = int32(len(b.log.Texts))
-		b.texts[string(name)] = at
-		b.log.Texts = append(b.log.Texts, string(name))
-	}
-	return Value(-2 - at)
-}
-
-// parseList parses a list. If the text of the list begins with the text of the
-// chain, parseList parses only the rest.
-func (b *builder) parseList(s *scanner, m Mop) (Mop, error) {
-	m.Fun = List
-	k := &b.keys[m.Key]
-	end := bytes.IndexByte(s.b[s.i:], closingBracket(s.b[s.i]))
-	if end < 0 {
-		return m, errUnusual
-	}
-	raw := s.b[s.i+1 : s.i+end]
-	known := min(len(raw), len(k.text))
-	if bytes.Equal(raw[:known], k.text[:known]) {
-		if n, ok := b.matchPrefix(&k.chain, raw); ok {
-			s.i += end + 1
-			m.Value = n
-			return m, nil
-		}
-	}
-	s.i++
-	values := b.buf[:0]
-	for {
-		c := s.nextByte()
-		if c == ']' || c == ')' {
-			s.i++
-			break
-		}
-		v, err := b.parseValue(s)
-		if err != nil {
-			return m, err
-		}
-		values = append(values, v)
-	}
-	b.buf = values
-	return b.addList(m, values), nil
-}
-
-func closingBracket(open byte) byte {
-	if open == '[' {
-		return ']'
-	}
-	return ')'
-}
-
-// matchPrefix returns the number of elements in the text `raw` of a list. One
-// of the two texts, `raw` and the text of the chain, must begin with the other.
-// If `raw` has further elements, matchPrefix adds them to the chain. If `raw`
-// ends in the middle of an element, it returns false.
-func (b *builder) matchPrefix(c *chain, raw []byte) (Value, bool) {
-	if len(raw) <= len(c.text) {
-		at := sort.Search(len(c.ends), func(i int) bool { return int(c.ends[i]) >= len(raw) })
-		if len(raw) == 0 {
-			return 0, true
-		}
-		return Value(at + 1), at < len(c.ends) && int(c.ends[at]) == len(raw)
-	}
-	if len(c.text) == 0 && len(c.values) > 0 {
-		return 0, false // the chain has no text, because its elements were written in different ways
-	}
-	s := scanner{raw, len(c.text)}
-	if s.i > 0 && byteKinds[raw[s.i]]&blank == 0 {
-		return 0, false
-	}
-	before, text := len(c.values), len(c.text)
-	for s.nextByte() != 0 {
-		v, err := b.parseValue(&s)
-		if err != nil {
-			c.values, c.ends = c.values[:before], c.ends[:before]
-			return 0, false
-		}
-		c.values = append(c.values, v)
-		c.ends = append(c.ends, int32(s.i))
-	}
-	if len(c.ends) == 0 || int(c.ends[len(c.ends)-1]) != len(raw) {
-		c.values, c.ends = c.values[:before], c.ends[:before]
-		return 0, false
-	}
-	c.text = append(c.text, raw[text:]...)
-	return Value(len(c.values)), true
-}
-
-// addList adds a list to the chain to which it belongs, or to a new one.
-func (b *builder) addList(m Mop, values []Value) Mop {
-	m.Fun, m.Value = List, Value(len(values))
-	k := &b.keys[m.Key]
-	if k.extendBy(values) {
-		return m
-	}
-	at := slices.IndexFunc(k.others, func(c chain) bool { return c.agreesWith(values) })
-	if at < 0 {
-		at = len(k.others)
-		k.others = append(k.others, chain{})
-	}
-	k.others[at].extendBy(values)
-	b.strays = append(b.strays, stray{int32(len(b.log.Mops)), int32(at)})
-	return m
-}
-
-// agreesWith reports whether the list is the beginning of the chain, or the
-// chain is the beginning of the list.
-func (c *chain) agreesWith(values []Value) bool {
-	n := min(len(values), len(c.values))
-	return slices.Equal(values[:n], c.values[:n])
-}
-
-// extendBy adds the elements that a list has and the chain lacks. extendBy
-// returns false if the list contradicts the chain.
-func (c *chain) extendBy(values []Value) bool {
-	if !c.agreesWith(values) {
-		return false
-	}
-	if len(values) > len(c.values) {
-		c.values = append(c.values, values[len(c.values):]...)
-		c.text, c.ends = nil, nil
-	}
-	return true
-}
-
-func (b *builder) nodeNumber(name string) int32 {
-	if at, known := b.nodes[name]; known {
-		return at
-	}
-	if b.nodes == nil {
-		b.nodes = map[string]int32{}
-	}
-	at := int32(len(b.log.Nodes))
-	b.nodes[name] = at
-	b.log.Nodes = append(b.log.Nodes, name)
-	return at
+// call is the last invocation of a process.
+type call struct {
+	history.Event
+	position int32
+	pending  bool
 }
 
 func newBuilder(sets bool) *builder {
-	b := &builder{sets: sets, log: Log{Sets: [][]Value{nil}}}
+	b := &builder{sets: sets, log: Log{Sets: [][]Value{nil}}, named: map[string]int32{}, texts: map[string]int32{}, nodes: map[string]int32{}}
 	b.nodeNumber("")
 	return b
+}
+
+// errUnpaired means that the events do not form calls. history.Pairs says why.
+var errUnpaired = errors.New("the invocations and completions do not match")
+
+// add adds an event whose value has the canonical form. It keeps no reference to e.
+func (b *builder) add(e *history.Event) error {
+	position := int32(b.log.Events)
+	b.log.Events++
+	b.timed = b.timed || e.Time != time.Duration(position)
+	if e.Process == history.Nemesis {
+		b.log.Nemesis = append(b.log.Nemesis, *e)
+		b.log.Nemesis[len(b.log.Nemesis)-1].Value = bytes.Clone(e.Value)
+		return nil
+	}
+	if e.Process > math.MaxInt32 || e.Index > math.MaxInt32 {
+		return &history.MalformedError{Event: *e, Msg: "its index or process is 2^31 or more"}
+	}
+	at, known := b.processes.get(int64(e.Process))
+	if !known && e.Kind == history.Invoke {
+		at, known = int32(len(b.calls)), true
+		b.processes.set(int64(e.Process), at)
+		b.calls = append(b.calls, call{})
+	}
+	if !known {
+		if b.loose = true; b.invoked {
+			return errUnpaired
+		}
+		return b.addTxn(history.Pair{Complete: e}, Never, position)
+	}
+	c := &b.calls[at]
+	if b.loose || c.pending == (e.Kind == history.Invoke) || c.pending && c.F != e.F {
+		return errUnpaired
+	}
+	if c.pending = !c.pending; !c.pending {
+		return b.addTxn(history.Pair{Invoke: &c.Event, Complete: e}, c.position, position)
+	}
+	value := append(c.Value[:0], e.Value...)
+	c.Event, c.position, b.invoked = *e, position, true
+	c.Value = value
+	return nil
+}
+
+// addTxn adds a call whose events have the positions invoke and complete.
+func (b *builder) addTxn(p history.Pair, invoke, complete int32) error {
+	t := Txn{Invoke: invoke, InvokeIndex: Never, Complete: complete, CompleteIndex: Never, Outcome: Info}
+	first, last := cmp.Or(p.Invoke, p.Complete), cmp.Or(p.Complete, p.Invoke)
+	t.Start, t.End, t.Process = first.Time, last.Time, int32(first.Process)
+	if node := cmp.Or(last.Node, first.Node); node != "" {
+		t.Node = b.nodeNumber(node)
+	}
+	if p.Invoke != nil {
+		t.InvokeIndex = int32(p.Invoke.Index)
+	}
+	if p.Complete != nil {
+		t.CompleteIndex = int32(p.Complete.Index)
+	}
+	switch last.Kind {
+	case history.OK:
+		t.Outcome = OK
+	case history.Fail:
+		t.Outcome = Fail
+	}
+	value := valueOf(last)
+	if value == nil && t.Outcome != OK {
+		value = valueOf(first)
+	}
+	t.First = int32(len(b.log.Mops))
+	if (value != nil || t.Outcome == OK) && !b.parseMops(value, t.Outcome == OK) {
+		return b.stepsError(last, value)
+	}
+	if len(b.log.Mops) > math.MaxInt32 {
+		return &history.MalformedError{Event: *last, Msg: "the history is too large: want fewer than 2^31 micro-operations"}
+	}
+	t.Last = int32(len(b.log.Mops))
+	b.log.Txns = append(b.log.Txns, t)
+	if first == last || value == nil || b.repeats(value, first.Value) {
+		return nil
+	}
+	return p.CheckSteps()
+}
+
+func valueOf(e *history.Event) []byte {
+	if len(e.Value) == 0 || string(e.Value) == "null" {
+		return nil
+	}
+	return e.Value
+}
+
+func (b *builder) stepsError(e *history.Event, value []byte) error {
+	return &history.MalformedError{Event: *e, Msg: fmt.Sprintf("value: it is %.60q, want a list of micro-operations like %s%s", value, b.expectedMops(), independentKeyHint(value))}
+}
+
+// finish adds the transactions without a completion, and returns the log.
+func (b *builder) finish() (*Log, error) {
+	open := slices.DeleteFunc(b.calls, func(c call) bool { return !c.pending })
+	slices.SortFunc(open, func(x, y call) int { return cmp.Compare(x.position, y.position) })
+	for i := range open {
+		if err := b.addTxn(history.Pair{Invoke: &open[i].Event}, open[i].position, Never); err != nil {
+			return nil, err
+		}
+	}
+	if !b.timed {
+		for i := range b.log.Txns {
+			b.log.Txns[i].Start, b.log.Txns[i].End = 0, 0
+		}
+	}
+	return b.buildLog(), nil
+}
+
+func (b *builder) nodeNumber(name string) int32 {
+	at, known := b.nodes[name]
+	if !known {
+		at = int32(len(b.log.Nodes))
+		b.nodes[name] = at
+		b.log.Nodes = append(b.log.Nodes, name)
+	}
+	return at
+}
+
+// independentKeyHint returns an explanation if the value looks like an
+// operation on an independent key: [key, value]. The values of transactions do
+// not have this form.
+func independentKeyHint(value []byte) string {
+	if _, inner, pair := history.SplitPair(value); pair && len(inner) > 1 && inner[0] == '[' && inner[1] == '[' {
+		return "; the keys of transactions are in their micro-operations"
+	}
+	return ""
+}
+
+// expectedMops describes the micro-operations that are accepted.
+func (b *builder) expectedMops() string {
+	if b.sets {
+		return `["add",5,1] and ["r",5,[1,2]]`
+	}
+	return `["append",5,1], ["w",5,1] and ["r",5,...]`
 }

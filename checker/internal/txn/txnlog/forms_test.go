@@ -1,7 +1,6 @@
 package txnlog_test
 
 import (
-	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -174,11 +173,10 @@ func times(l *txnlog.Log) string {
 	return out.String()
 }
 
-// TestFastAndGeneralReaderAgree writes random files. Their keys, values,
+// TestStreamAndHistoryAgree writes random files. Their keys, values,
 // indexes, times and processes may have any size, and some of their input is
-// unusual. If the fast reader accepts a file, the general reader must accept it
-// too and return the same log.
-func TestFastAndGeneralReaderAgree(t *testing.T) {
+// unusual. If a file can be streamed, reading it as a whole must give the same log.
+func TestStreamAndHistoryAgree(t *testing.T) {
 	taken, refused := 0, 0
 	for seed := range uint64(max(10_000, spectest.Histories(t)) / 10) {
 		w := &writer{Rand: rand.New(rand.NewPCG(seed, 1)), json: seed%2 == 0}
@@ -195,21 +193,18 @@ func TestFastAndGeneralReaderAgree(t *testing.T) {
 		if err != nil {
 			refused++
 		}
-		for parts := 1; parts < 4; parts++ {
-			got, odd := txnlog.Parts(bytes.NewReader([]byte(text)), int64(len(text)), parts)
-			switch {
-			case odd != nil:
-			case err != nil:
-				t.Fatalf("seed %d: taken in %d parts, but refused: %v\n%s", seed, parts, err, text)
-			case showLog(got) != showLog(want) || times(got) != times(want):
-				t.Fatalf("seed %d, in %d parts:\n%s%s\nwant\n%s%s\n%s", seed, parts, showLog(got), times(got), showLog(want), times(want), text)
-			default:
-				taken++
-			}
+		switch got := stream(t, text, false); {
+		case got == nil:
+		case err != nil:
+			t.Fatalf("seed %d: streamed, but refused: %v\n%s", seed, err, text)
+		case showLog(got) != showLog(want) || times(got) != times(want):
+			t.Fatalf("seed %d:\n%s%s\nwant\n%s%s\n%s", seed, showLog(got), times(got), showLog(want), times(want), text)
+		default:
+			taken++
 		}
 	}
 	if taken < 500 || refused < 50 {
-		t.Errorf("%d were taken by the fast reader, %d refused by the general one: too few", taken, refused)
+		t.Errorf("%d were streamed, %d refused: too few", taken, refused)
 	}
 	t.Logf("%d taken, %d refused", taken, refused)
 }

@@ -1,7 +1,6 @@
 // Package txnlog stores a history of transactions in a compact form. This form
-// needs little memory and is fast to search. The package reads a
-// history.History. The package can also read a file in Jepsen's EDN or in JSON
-// lines, which is faster.
+// needs little memory and is fast to search. The package converts the events
+// that package history reads.
 //
 // Keys and values are numbers, see Value. The log does not store each list that
 // was read. For each key, it stores only the longest list. Almost every read
@@ -123,7 +122,7 @@ type Log struct {
 	// longest list.
 	Odd [][]Value
 	// Sets lists the sets that were read, with their elements in the order of
-	// the file. The first set is empty.
+	// the history. The first set is empty.
 	Sets [][]Value
 	// Texts lists the values that are not natural numbers below 2^31, as JSON.
 	Texts []string

@@ -1,7 +1,6 @@
 package txnlog_test
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -44,6 +43,17 @@ func write(t *testing.T, text string) string {
 		t.Fatal(err)
 	}
 	return path
+}
+
+// stream returns the log of a file, or nil if the file must be read as a whole.
+func stream(t *testing.T, text string, sets bool) *txnlog.Log {
+	t.Helper()
+	f, err := history.OpenFile(write(t, text))
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	return txnlog.Stream(f, sets)
 }
 
 const sample = `0: ok process 0 events 0 2, append of 5 1, list of "x"
@@ -104,15 +114,10 @@ var forms = map[string]string{
 
 func TestForms(t *testing.T) {
 	for name, text := range forms {
-		for parts := 1; parts < 6; parts++ {
-			l, err := txnlog.Parts(bytes.NewReader([]byte(text)), int64(len(text)), parts)
-			if err != nil {
-				t.Errorf("%s in %d parts: %v", name, parts, err)
-				continue
-			}
-			if diff := cmp.Diff(sample, showLog(l)); diff != "" {
-				t.Errorf("%s in %d parts: %s", name, parts, diff)
-			}
+		if l := stream(t, text, false); l == nil {
+			t.Errorf("%s is not streamed", name)
+		} else if diff := cmp.Diff(sample, showLog(l)); diff != "" {
+			t.Errorf("%s as a stream: %s", name, diff)
 		}
 		h, _, err := history.Open(write(t, text))
 		if err != nil {
@@ -148,13 +153,13 @@ func TestErrorsTellThePlace(t *testing.T) {
 }
 
 const setSample = `0: ok process 0 events 0 1, add of 5 1, set of "x"
-1: ok process 1 events 2 3, set of 5 1 "a b" -3, set of "x"
+1: ok process 1 events 2 3, set of 5 "a b" -3 1, set of "x"
 2: info process 1 events 4 5, add of "x" "a b", blind of 5
 3: ok process 2 events 6 7, set of "x" "a b", set of 5 1
 `
 
 // TestSets checks that a history of sets always gives the same log: from EDN
-// and JSON, in any number of parts, and with the general reader.
+// and JSON, as a stream and as a whole.
 func TestSets(t *testing.T) {
 	for name, text := range map[string]string{
 		"EDN": `{:type :invoke, :process 0, :f :txn, :value [[:add 5 1] [:r :x nil]]}
@@ -168,21 +173,16 @@ func TestSets(t *testing.T) {
 		"JSON": `{"type":"invoke","process":0,"f":"txn","value":[["add",5,1],["r","x",null]]}
 {"type":"ok","process":0,"f":"txn","value":[["add",5,1],["r","x",null]]}
 {"type":"invoke","process":1,"f":"txn","value":[["r",5,null],["r","x",null]]}
-{"type":"ok","process":1,"f":"txn","value":[["r",5,[1,"a b",-3]],["r","x",[]]]}
+{"type":"ok","process":1,"f":"txn","value":[["r",5,["a b",-3,1]],["r","x",[]]]}
 {"type":"invoke","process":1,"f":"txn","value":[["add","x","a b"],["r",5,null]]}
 {"type":"info","process":1,"f":"txn","value":[["add","x","a b"],["r",5,null]]}
 {"type":"invoke","process":2,"f":"txn","value":[["r","x",null],["r",5,null]]}
 {"type":"ok","process":2,"f":"txn","value":[["r","x",["a b"]],["r",5,[1]]]}`,
 	} {
-		for parts := 1; parts < 6; parts++ {
-			l, err := txnlog.SetParts(bytes.NewReader([]byte(text)), int64(len(text)), parts)
-			if err != nil {
-				t.Errorf("%s in %d parts: %v", name, parts, err)
-				continue
-			}
-			if diff := cmp.Diff(setSample, showLog(l)); diff != "" {
-				t.Errorf("%s in %d parts: %s", name, parts, diff)
-			}
+		if l := stream(t, text, true); l == nil {
+			t.Errorf("%s is not streamed", name)
+		} else if diff := cmp.Diff(setSample, showLog(l)); diff != "" {
+			t.Errorf("%s as a stream: %s", name, diff)
 		}
 		h, _, err := history.Open(write(t, text))
 		if err != nil {
@@ -196,7 +196,7 @@ func TestSets(t *testing.T) {
 			t.Errorf("%s as a history: %s", name, showLog(l))
 		}
 		for cut := range len(text) { // a truncated file must not cause a panic
-			_, _ = txnlog.SetParts(bytes.NewReader([]byte(text[:cut])), int64(cut), 1)
+			stream(t, text[:cut], true)
 			_, _ = txnlog.OpenSets(write(t, text[cut:]))
 		}
 	}

@@ -1,0 +1,115 @@
+package history
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math"
+
+	"github.com/capstan-dev/capstan/internal/memory"
+)
+
+const (
+	maxEvents = math.MaxInt32
+	// eventBytes is the least memory for one event without its value, including what
+	// the checks need for it.
+	eventBytes = 150
+	// The limits are checked after each checkEvery events. The size of the whole history
+	// is estimated as soon as `sample` bytes were read.
+	checkEvery = 1 << 12
+	sample     = 4 << 20
+	bufferSize = 64 << 10
+)
+
+// progress knows how much of a file was read, and how much memory its history may use.
+type progress struct {
+	size   int64 // 0 if unknown
+	read   int64
+	memory int64 // 0: not determined yet
+}
+
+// counted returns a reader that updates the progress.
+func (p *progress) counted(r io.Reader) io.Reader { return countingReader{r, &p.read} }
+
+type countingReader struct {
+	r io.Reader
+	n *int64
+}
+
+func (c countingReader) Read(p []byte) (int, error) {
+	n, err := c.r.Read(p)
+	*c.n += int64(n)
+	return n, err
+}
+
+// share returns the part of the file that was read, or 0 if it is too early to tell.
+func (p *progress) share() float64 {
+	if p.read < sample || p.size < p.read {
+		return 0
+	}
+	return float64(p.read) / float64(p.size)
+}
+
+// checkLimits returns an error if the whole history will be too large. So far, there are
+// `events` events, whose values have `values` bytes.
+func (p *progress) checkLimits(events int, values int64, line int32) error {
+	need := float64(events)*eventBytes + float64(values)
+	if p.memory == 0 && need > sample {
+		p.memory = memory.Available()
+	}
+	// The first records may be shorter than the others, so the estimate must be far off
+	// the limit. Otherwise reading goes on until the limit is reached.
+	whole := need
+	if share := p.share(); share > 0 {
+		whole = need / share
+	}
+	switch limit := float64(p.memory); {
+	case events >= maxEvents-checkEvery:
+		return &ParseError{Line: int(line), Unclear: true, Msg: "the history is too large: want fewer than 2^31 events; split it by key"}
+	case limit > 0 && (need > limit || whole > 2*limit):
+		return &ParseError{Line: int(line), Unclear: true, Msg: fmt.Sprintf("the history is too large: it needs about %.0f MiB of memory or more, but only %d MiB are available; use a machine with more memory, or split the history by key", whole/(1<<20), p.memory>>20)}
+	}
+	return nil
+}
+
+// makeRoom checks the limits before a record is added. If the list of events is full, it
+// allocates the memory for the rest of the file at once.
+func (s *historyBuilder) makeRoom(r *record) error {
+	n := len(s.events)
+	if err := s.checkLimits(n, s.values.size, r.Line); err != nil {
+		return err
+	}
+	if share := s.share(); n == cap(s.events) && share > 0 {
+		all := min(float64(n)/share*1.05, maxEvents)
+		if s.memory > 0 {
+			all = min(all, float64(s.memory/eventBytes))
+		}
+		s.events = append(make([]Event, 0, max(int(all), n+n/16)+checkEvery), s.events...)
+	}
+	return nil
+}
+
+// valueStore copies values into large chunks of memory.
+type valueStore struct {
+	chunk []byte
+	size  int64
+}
+
+const chunkSize = 64 << 10
+
+func (s *valueStore) keep(v []byte) json.RawMessage {
+	if isNull(v) {
+		return jsonNull
+	}
+	s.size += int64(len(v))
+	if len(v) > chunkSize/8 {
+		return bytes.Clone(v)
+	}
+	if cap(s.chunk)-len(s.chunk) < len(v) {
+		s.chunk = make([]byte, 0, chunkSize)
+	}
+	start := len(s.chunk)
+	s.chunk = append(s.chunk, v...)
+	return s.chunk[start:len(s.chunk):len(s.chunk)]
+}
