@@ -157,6 +157,7 @@ func Run(ctx context.Context, c Checker, h *history.History) (res Result) {
 	case res.Verdict == Valid && ctx.Err() != nil:
 		res.Verdict, res.Reason = Unknown, "the check did not end in time: "+ctx.Err().Error()
 	}
+	res.nameFaults(h)
 	if res.Verdict == Unknown && ctx.Err() != nil {
 		res.Shortfall = OutOfTime
 		if errors.Is(ctx.Err(), context.Canceled) {

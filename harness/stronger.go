@@ -50,19 +50,24 @@ func (s Experiment) strongerSetup(now string, versions map[string]string, faults
 	return best
 }
 
-// levelChanges returns all ways to set up to two levels, the smallest first.
+// maxChanges is more levels than any promise depends on.
+const maxChanges = 4
+
+// levelChanges returns all ways to set up to maxChanges levels, the smallest first.
 func levelChanges(levels []targets.Level) []map[string]string {
-	var single, double []map[string]string
+	all := []map[string]string{nil}
 	for _, l := range levels {
-		earlier := single
-		for _, v := range l.Values {
-			single = append(single, map[string]string{l.Name: v})
-			for _, other := range earlier {
-				both := maps.Clone(other)
-				both[l.Name] = v
-				double = append(double, both)
+		for _, earlier := range all {
+			for _, v := range l.Values {
+				if len(earlier) == maxChanges {
+					break
+				}
+				change := map[string]string{l.Name: v}
+				maps.Copy(change, earlier)
+				all = append(all, change)
 			}
 		}
 	}
-	return slices.Concat([]map[string]string{nil}, single, double)
+	slices.SortStableFunc(all, func(a, b map[string]string) int { return len(a) - len(b) })
+	return all
 }

@@ -1,9 +1,9 @@
 package nemesis
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -248,7 +248,7 @@ func (p *prover) proveDisks(ctx context.Context, all DesiredState, first bool) e
 		// have died, and its disk is then no longer mounted. It is also
 		// possible that other programs make the disk slow.
 		for try := 1; ; try++ {
-			last, failed, err := p.probeDisk(ctx, n, probes)
+			last, made, err := p.probeDisk(ctx, n, probes)
 			if err != nil && try < askTries && p.b.rt.Sleep(ctx, askAgain) == nil {
 				continue
 			}
@@ -256,7 +256,7 @@ func (p *prover) proveDisks(ctx context.Context, all DesiredState, first bool) e
 				return err
 			}
 			wrong, seen := len(p.problems), len(p.seen)
-			p.checkDisk(n, want, last, failed, probes)
+			p.checkDisk(n, want, last, made)
 			if len(p.problems) > wrong && try < askTries && p.b.rt.Sleep(ctx, askAgain) == nil {
 				p.problems, p.seen = p.problems[:wrong], p.seen[:seen]
 				continue
@@ -272,28 +272,22 @@ func (p *prover) proveDisks(ctx context.Context, all DesiredState, first bool) e
 	return nil
 }
 
-// probeDisk probes a disk several times, and returns the last report and all
-// errors.
-func (p *prover) probeDisk(ctx context.Context, n string, probes int) (last cluster.DiskReport, failed []string, err error) {
-	for range probes {
+// probeDisk probes a disk until a probe fails, but at most the given number of
+// times. It returns the last report, and how many probes it made.
+func (p *prover) probeDisk(ctx context.Context, n string, most int) (last cluster.DiskReport, made int, err error) {
+	for ; made < most && last.Err == ""; made++ {
 		if last, err = p.b.c.Disks.Probe(ctx, n); err != nil {
-			return last, nil, fmt.Errorf("probe the disk of %s: %w", n, err)
-		}
-		if last.Err != "" {
-			failed = append(failed, last.Err)
+			return last, made, fmt.Errorf("probe the disk of %s: %w", n, err)
 		}
 	}
-	return last, failed, nil
+	return last, made, nil
 }
 
-func (p *prover) checkDisk(n string, want cluster.Disk, r cluster.DiskReport, failed []string, probes int) {
+func (p *prover) checkDisk(n string, want cluster.Disk, r cluster.DiskReport, probes int) {
 	took := fmt.Sprintf("write %v, sync %v, read %v", r.Write.Round(time.Microsecond), r.Sync.Round(time.Microsecond), r.Read.Round(time.Microsecond))
-	said := "no error"
-	if len(failed) > 0 {
-		said = failed[len(failed)-1]
-	}
+	said := cmp.Or(r.Err, "no error")
 	expect := func(what string) {
-		if !slices.ContainsFunc(failed, func(s string) bool { return strings.Contains(strings.ToLower(s), what) }) {
+		if !strings.Contains(strings.ToLower(r.Err), what) {
 			p.addProblem("the disk of %s should fail with %q, it answered: %s", n, what, said)
 		}
 	}
@@ -305,7 +299,7 @@ func (p *prover) checkDisk(n string, want cluster.Disk, r cluster.DiskReport, fa
 		expect("no space")
 	case chance:
 		expect("input/output error")
-	case len(failed) > 0:
+	case r.Err != "":
 		p.addProblem("the disk of %s should work, it answered: %s", n, said)
 	}
 	if want.Delay > 0 && !want.ReadOnly && !want.Full && !chance && max(r.Write, r.Sync) < want.Delay*9/10 {
@@ -315,7 +309,7 @@ func (p *prover) checkDisk(n string, want cluster.Disk, r cluster.DiskReport, fa
 		p.addProblem("the disk of %s is still slow: %s", n, took)
 	}
 	if chance {
-		p.observe("disk of %s: %d of %d probes failed (%s)", n, len(failed), probes, said)
+		p.observe("disk of %s: %s at probe %d", n, said, probes)
 		return
 	}
 	p.observe("disk of %s: %s (%s)", n, said, took)

@@ -167,7 +167,7 @@ func durabilityTable(r lostwrites.Report) section {
 			s.Lead += fmt.Sprintf(" %s: %s.", more.what, number.Text(more.n))
 		}
 	}
-	if n := a.Possible.Lost + a.Possible.Resurrected + a.Possible.Duplicated; n > 0 {
+	if n := a.Possible.Lost; n > 0 {
 		s.Lead += fmt.Sprintf(" Up to %s more may be lost, or only missing from the answers of a node that was behind.", number.Text(n))
 	}
 	if r.Unsettled > 0 {

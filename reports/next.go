@@ -67,6 +67,9 @@ func avoidViolation(r Run) command {
 		return command{fmt.Sprintf(lead+"use %s. The system then promises %s.", strings.Join(assignments(s.Level), " and "), describeModel(s.Claim)), rerunAt(r, s.Level)}
 	case s != nil:
 		words := []string{"capstan", "run", s.Target, "--workload", r.Plan.Workload}
+		if r.Plan.TimeLimit != plan.Default().TimeLimit {
+			words = append(words, "--time-limit", r.Plan.TimeLimit.String())
+		}
 		for _, level := range assignments(s.Level) {
 			words = append(words, "--level", level)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/attribution"
 )
 
 const (
@@ -46,6 +47,7 @@ type witness struct {
 	Healed     string // the fault that was healed last, if none was in force
 	SinceHeal  time.Duration
 	SinceFault time.Duration
+	Suspect    string // the fault that the operations belong to, if there is just one
 }
 
 type lane struct {
@@ -169,8 +171,7 @@ func (w *witness) findFault(windows []history.Window) {
 	}
 	last := w.Ops[len(w.Ops)-1].Start
 	for _, f := range windows {
-		kind, _, _ := strings.Cut(f.Fault, ":")
-		name := showControls(fmt.Sprintf("fault %d (%s)", f.ID, kind))
+		name := nameFault(f)
 		switch {
 		case f.Start <= last && last < f.End:
 			w.InFault, w.SinceFault = name, last-f.Start
@@ -178,6 +179,22 @@ func (w *witness) findFault(windows []history.Window) {
 			w.Healed, w.SinceHeal = name, last-f.End
 		}
 	}
+	var times []time.Duration
+	for _, o := range w.Ops {
+		times = append(times, o.firstEvent().Time)
+		if o.Done != nil {
+			times = append(times, o.Done.Time)
+		}
+	}
+	slices.Sort(times)
+	if s := attribution.Find(windows, times); len(s.Faults) == 1 {
+		w.Suspect = nameFault(s.Faults[0])
+	}
+}
+
+func nameFault(f history.Window) string {
+	kind, _, _ := strings.Cut(f.Fault, ":")
+	return showControls(fmt.Sprintf("fault %d (%s)", f.ID, kind))
 }
 
 // arrangeLanes arranges the operations in lanes, sorted by time. Each process
@@ -307,6 +324,8 @@ func (w *witness) describeTime(faults bool) string {
 	switch {
 	case w.InFault != "":
 		return fmt.Sprintf("At %s, %s into %s.", formatSeconds(last), formatDuration(w.SinceFault), w.InFault)
+	case last-first > time.Second && w.Suspect != "":
+		return fmt.Sprintf("Between %s and %s, around %s.", formatSeconds(first), formatSeconds(last), w.Suspect)
 	case last-first > time.Second:
 		return fmt.Sprintf("Between %s and %s.", formatSeconds(first), formatSeconds(last))
 	}

@@ -25,7 +25,7 @@ const module = "github.com/capstan-dev/capstan"
 // contain it.
 var layers = [][]string{
 	{"history", "internal/chance", "internal/jsonvalue", "internal/number", "internal/suggest", "internal/testneeds", "reports/internal/junit"},
-	{"checker/phase", "checker/operations", "checker/isolation", "internal/testbrowser"},
+	{"checker/phase", "checker/operations", "checker/isolation", "internal/attribution", "internal/testbrowser"},
 	{"checker/internal/linear/spec", "checker/internal/linear/ranks"},
 	{"checker/internal/linear"}, // the deciders
 	{"checker/internal/linear/kv"},

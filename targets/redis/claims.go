@@ -11,7 +11,8 @@ func claims(spec targets.Spec) targets.Claims { return promises().Claims(spec) }
 func promises() promise.Table {
 	const serialized = `Redis documentation, "Transactions"`
 	replicated := []promise.Row{
-		{At: "topology=sentinel", Source: `Redis documentation, "High availability with Redis Sentinel"`, Says: "A failover may lose acknowledged writes, because replication is asynchronous."},
+		{At: "topology=sentinel", Source: `Redis documentation, "High availability with Redis Sentinel" and "WAIT"`,
+			Says: "A failover may lose acknowledged writes, because replication is asynchronous. The levels wait and min-replicas-to-write reduce the loss, but do not prevent it."},
 		{At: "topology=cluster", Source: `Redis documentation, "Redis cluster specification"`, Says: "A failover may lose acknowledged writes, because replication is asynchronous."},
 		{At: "topology=redlock", Source: `Redis documentation, "Distributed Locks with Redis"`, Says: "The documentation promises a lock while its lease lasts, but nothing for the data that the lock protects."},
 	}

@@ -70,7 +70,7 @@ func (t topology) describe() targets.Topology {
 		Claims: func(spec targets.Spec) targets.Claims {
 			c := targets.Claim{Model: t.claim(spec.Levels)}
 			if c.Model != "" {
-				c.Source, c.Except = "the protocol, without a planted bug", t.except
+				c.Source, c.Except = "the design of the simulated protocol", t.except
 			}
 			return targets.Claims{Operations: c}
 		},

@@ -52,6 +52,7 @@ type Finding struct {
 func Examine(ctx context.Context, target targets.Target, topology string, say func(string), levels ...string) []Finding {
 	var found []Finding
 	e := &examination{ctx: ctx, say: say, found: &found}
+	say("whether the system starts")
 	e.part("", func(t T) { startSuite(t, target, topology, levels).testClient(t) })
 	return found
 }
