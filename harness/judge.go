@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -228,19 +229,23 @@ func Classify(ctx context.Context, res *reports.Results, h *history.History, o c
 		return
 	}
 	fell := false
+	var r consistency.Report
 	for _, c := range res.Checks {
 		if c.Name == "linearizable" {
 			o.Linearizable = c.Verdict.String()
 		} else if slices.Contains(consistency.Models(), c.Name) {
 			fell = true
+			_ = json.Unmarshal(c.Data, &r) // without a report, the history is classified below
 		}
 	}
 	if !fell && (o.Linearizable == "" || o.Linearizable == checker.Valid.String()) {
 		return
 	}
-	r, err := consistency.Classify(ctx, h, o)
-	if err != nil {
-		return
+	if r.Operations == 0 || o.Linearizable != "" {
+		var err error
+		if r, err = consistency.Classify(ctx, h, o); err != nil {
+			return
+		}
 	}
 	// Linearizability was not checked, but it implies the refuted model. So
 	// linearizability is refuted, too.

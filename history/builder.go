@@ -38,7 +38,8 @@ type historyBuilder struct {
 	faults   int
 	attached int32
 	// ended says, for each line, whether it has a whole call with an end.
-	ended []bool
+	ended  []bool
+	halves [2]record // memory for the events of a whole call
 	// stream, if set, gets the events in place of the field events.
 	stream *stream
 	progress

@@ -306,7 +306,8 @@ func (s *historyBuilder) addCall(r *record) error {
 	if c.answered && r.Kind == OK && s.answers[r.F] == 0 {
 		s.answers[r.F] = r.Line
 	}
-	begin, end := *r, *r
+	begin, end := &s.halves[0], &s.halves[1]
+	*begin, *end = *r, *r
 	begin.Kind, begin.Time, begin.Value, begin.Err, begin.Refusal = Invoke, c.start.ns, c.in, "", OtherRefusal
 	end.Time, end.Value, end.unknown = c.end.ns, c.out, nil
 	if r.Process == Nemesis {
@@ -318,14 +319,14 @@ func (s *historyBuilder) addCall(r *record) error {
 	} else if string(c.out) == "false" && isCAS(r.F) {
 		end.Kind, end.Refusal, end.Value = Fail, Unmet, c.in
 	}
-	if err := s.add(&begin); err != nil || c.end.text == nil {
+	if err := s.add(begin); err != nil || c.end.text == nil {
 		return err
 	}
 	for int(r.Line) >= len(s.ended) {
 		s.ended = append(s.ended, false)
 	}
 	s.ended[r.Line] = true
-	return s.add(&end)
+	return s.add(end)
 }
 
 func isCAS(f string) bool {

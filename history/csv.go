@@ -69,11 +69,11 @@ func newTableReader(r io.Reader, separator rune) *csv.Reader {
 // readTable reads a CSV file. Each row is decoded like a JSON object with the names
 // of the header.
 func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields) error {
-	buffered := bufio.NewReaderSize(s.counted(r), 64<<10)
-	start, _ := buffered.Peek(64 << 10) // an error comes again when the rows are read
+	buffered := bufio.NewReaderSize(s.counted(r, bufferSize), bufferSize)
+	start, _ := buffered.Peek(bufferSize) // an error comes again when the rows are read
 	if bytes.IndexByte(start, '\r') >= 0 && bytes.IndexByte(start, '\n') < 0 {
-		buffered = bufio.NewReaderSize(returnsAsNewlines{buffered}, 64<<10)
-		start, _ = buffered.Peek(64 << 10)
+		buffered = bufio.NewReaderSize(returnsAsNewlines{buffered}, bufferSize)
+		start, _ = buffered.Peek(bufferSize)
 	}
 	header, _ := findHeader(start)
 	if _, err := buffered.Discard(header.offset); err != nil {

@@ -19,6 +19,7 @@ type decoder struct {
 	clients *clientNames               // if nil, all processes must have numbers
 
 	strings map[string]string
+	recent  [128]string // some of these strings, because the map is slower
 	columns map[string]*column
 	layout  []slot
 	heals   bool // some record had a field that only the lines of faults have
@@ -36,17 +37,23 @@ const maxInterned = 64
 
 // internString returns b as a string. Equal short strings share their memory.
 func (d *decoder) internString(b []byte) string {
-	if s, ok := d.strings[string(b)]; ok {
-		return s
+	if len(b) == 0 || len(b) > maxInterned {
+		return string(b)
 	}
-	s := string(b)
-	if len(b) > maxInterned || len(d.strings) >= 1<<16 {
-		return s
+	recent := &d.recent[(len(b)*37+int(b[0])*11+int(b[len(b)-1]))%len(d.recent)]
+	if *recent == string(b) {
+		return *recent
 	}
-	if d.strings == nil {
-		d.strings = map[string]string{}
+	s, known := d.strings[string(b)]
+	if !known {
+		if d.strings == nil {
+			d.strings = map[string]string{}
+		}
+		if s = string(b); len(d.strings) < 1<<16 {
+			d.strings[s] = s
+		}
 	}
-	d.strings[s] = s
+	*recent = s
 	return s
 }
 

@@ -27,7 +27,7 @@ func ReadEDN(r io.Reader, ignore ...string) (*History, error) {
 }
 
 func (s *historyBuilder) readEDN(r io.Reader, ignore ignoredFields) error {
-	in := ednReader{s: newEDNScanner(s.counted(r)), d: s.decoder(ignore)}
+	in := ednReader{s: newEDNScanner(s.counted(r, bufferSize)), d: s.decoder(ignore)}
 	in.s.skipBOM()
 	return in.readAll(s.add)
 }

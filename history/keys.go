@@ -177,6 +177,11 @@ func SplitPair(v json.RawMessage) (a, b json.RawMessage, ok bool) {
 	if len(v) == 0 || v[0] != '[' {
 		return nil, nil, false
 	}
+	if i := skipDigits(v, 1); i > 1 && i+2 < len(v) && v[i] == ',' && v[len(v)-1] == ']' && (v[1] != '0' || i == 2) { // the usual key
+		if b = v[i+1 : len(v)-1]; string(b) == "null" || b[0] != '0' && skipDigits(b, 0) == len(b) {
+			return v[1:i], b, true
+		}
+	}
 	i, ok := skipValue(v, 1)
 	if ok && i < len(v) && v[i] == ',' {
 		j, ok := skipValue(v, i+1)

@@ -18,7 +18,7 @@ const (
 	// The limits are checked after each checkEvery events. The size of the whole history
 	// is estimated as soon as `sample` bytes were read.
 	checkEvery = 1 << 12
-	sample     = 4 << 20
+	sample     = 1 << 20
 	bufferSize = 64 << 10
 )
 
@@ -29,8 +29,12 @@ type progress struct {
 	memory int64 // 0: not determined yet
 }
 
-// counted returns a reader that updates the progress.
-func (p *progress) counted(r io.Reader) io.Reader { return countingReader{r, &p.read} }
+// counted returns a reader that updates the progress. The last `buffered` bytes do not
+// count, because they may not have been decoded yet.
+func (p *progress) counted(r io.Reader, buffered int64) io.Reader {
+	p.read = -buffered
+	return countingReader{r, &p.read}
+}
 
 type countingReader struct {
 	r io.Reader
@@ -55,7 +59,7 @@ func (p *progress) share() float64 {
 // `events` events, whose values have `values` bytes.
 func (p *progress) checkLimits(events int, values int64, line int32) error {
 	need := float64(events)*eventBytes + float64(values)
-	if p.memory == 0 && need > sample {
+	if p.memory == 0 && need > 4*sample {
 		p.memory = memory.Available()
 	}
 	// The first records may be shorter than the others, so the estimate must be far off
@@ -81,7 +85,7 @@ func (s *historyBuilder) makeRoom(r *record) error {
 		return err
 	}
 	if share := s.share(); n == cap(s.events) && share > 0 {
-		all := min(float64(n)/share*1.05, maxEvents)
+		all := min(float64(n)/share*1.02, maxEvents)
 		if s.memory > 0 {
 			all = min(all, float64(s.memory/eventBytes))
 		}

@@ -131,7 +131,7 @@ func beginsWithLine(b []byte) bool {
 
 // readValues reads JSON objects, in an array or one after the other.
 func (s *historyBuilder) readValues(r io.Reader, ignore ignoredFields, array bool) error {
-	buffered, d := bufio.NewReaderSize(s.counted(r), 4*bufferSize), s.decoder(ignore)
+	buffered, d := bufio.NewReaderSize(s.counted(r, 4*bufferSize), 4*bufferSize), s.decoder(ignore)
 	in := &lineIndex{}
 	some, err := s.readUsualValues(buffered, d, array, in)
 	if err != nil {

@@ -89,7 +89,7 @@ func Read(r io.Reader, ignore ...string) (*History, error) {
 }
 
 func (s *historyBuilder) readLines(r io.Reader, ignore ignoredFields) error {
-	return eachLine(s.counted(r), s.decoder(ignore), s.add)
+	return eachLine(s.counted(r, bufferSize), s.decoder(ignore), s.add)
 }
 
 // ignoredFields has the names of the fields that are treated as missing. The

@@ -354,6 +354,14 @@ func findOrAdd[K comparable, V any](m map[K]*V, k K) *V {
 	return v
 }
 
+// push is like append, but leaves less garbage behind when a list gets very long.
+func push[T any](list []T, x T) []T {
+	if len(list) == cap(list) {
+		list = append(make([]T, 0, 2*len(list)+8), list...)
+	}
+	return append(list, x)
+}
+
 func (m *meter) countCall(p history.Pair) {
 	i := m.PhaseAt(p.Invoke.Time)
 	in, node, f := m.Phases[i], p.Invoke.Node, p.F()
@@ -445,7 +453,7 @@ func (m *meter) longestSilences(pairs []history.Pair) []Silence {
 			continue
 		}
 		s := scope{i, m.SideOf(i, p.Invoke.Node)}
-		moments[s] = append(moments[s], moment{at: p.Invoke.Time})
+		moments[s] = push(moments[s], moment{at: p.Invoke.Time})
 		end := min(in.To, m.end)
 		if in.Stage == During {
 			end = min(in.Stop, m.end)
@@ -453,7 +461,7 @@ func (m *meter) longestSilences(pairs []history.Pair) []Silence {
 		if p.Complete != nil && p.Complete.Time <= end {
 			end = p.Complete.Time
 			if p.Answered() {
-				moments[s] = append(moments[s], moment{end, true})
+				moments[s] = push(moments[s], moment{end, true})
 			}
 		}
 		ends[s] = max(ends[s], end)
@@ -475,7 +483,7 @@ func (m *meter) longestOutage(pairs []history.Pair) Silence {
 	if len(pairs) == 0 {
 		return Silence{} // nothing was measured
 	}
-	var moments []moment
+	moments := make([]moment, 0, 2*len(pairs))
 	end := time.Duration(0)
 	for _, p := range pairs {
 		moments = append(moments, moment{at: p.Invoke.Time})

@@ -21,8 +21,8 @@ const (
 )
 
 func (c *latencySamples) record(p history.Pair) {
-	c.response = append(c.response, int64(p.Complete.Time-p.Invoke.Asked()))
-	c.service = append(c.service, int64(p.Complete.Time-p.Invoke.Time))
+	c.response = push(c.response, int64(p.Complete.Time-p.Invoke.Asked()))
+	c.service = push(c.service, int64(p.Complete.Time-p.Invoke.Time))
 }
 
 // newHistogram returns an empty histogram for latencies. A histogram takes half

@@ -52,7 +52,7 @@ func isOpaque(o *registerOp) bool {
 // withCAS is true, the register has compare-and-set.
 func openRegister(withCAS bool) func(*keyCalls) (problem, error) {
 	return func(k *keyCalls) (problem, error) {
-		values := jsonvalue.NewNames()
+		values := jsonvalue.NamesFor(k.Len(k.key) / 2)
 		init := values.NumberOf(k.o.Init)
 		var failed []failedSet
 		ops, at, err := decodeCalls(k, func(c call) (in register.In, out register.Out, use bool, err error) {

@@ -73,14 +73,16 @@ func SurveyOf(h *history.History) *Survey {
 			continue
 		}
 		arg := open[e.Process]
-		delete(open, e.Process)
+		open[e.Process] = nil
 		if only {
 			arg = e
 		}
 		s.addCall(arg, e, keyed)
 	}
 	for _, e := range open {
-		s.addCall(e, nil, keyed)
+		if e != nil {
+			s.addCall(e, nil, keyed)
+		}
 	}
 	return s
 }

@@ -222,7 +222,8 @@ func (k *registerHistory) versionOf(v json.RawMessage) (int32, *version) {
 }
 
 func (m *meter) measureKey(key int) {
-	k := &registerHistory{names: jsonvalue.NewNames()}
+	half := m.Len(key)/2 + 16
+	k := &registerHistory{names: jsonvalue.NamesFor(half), versions: make([]version, 0, half), observations: make([]observation, 0, half)}
 	k.versionOf(nil)
 	init, v := k.versionOf(m.o.Init)
 	v.sets, v.call, v.visibleAt = 1, -1, -1

@@ -136,6 +136,7 @@ func canReport(files []string, dir string) error {
 
 func (a *app) check(files []string, o recorded.Options, report string, asJSON bool) error {
 	worst := exitValid
+	o.VerdictOnly = report == "" && !asJSON
 	others := slices.DeleteFunc(slices.Clone(files), func(f string) bool {
 		_, run := runDirOf(f)
 		return run || f == history.Stdin

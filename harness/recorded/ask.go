@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/checker/linear"
@@ -22,11 +23,7 @@ import (
 
 // ask returns an error if the verdict depends on something that the history does not
 // say. The error names the option or the spelling that says it.
-func (o Options) ask(ctx context.Context, m Model, h *history.History, found checker.Result) error {
-	t, err := history.NewTable(h)
-	if err != nil {
-		return nil // the check itself reports this
-	}
+func (o Options) ask(ctx context.Context, m Model, h *history.History, t *history.Table, found checker.Result) error {
 	o.Certificates = nil
 	a := asker{o, ctx, m, h, t, found.Anomalies}
 	for _, question := range []func() error{a.ignoresElements, a.lostValues, a.readElsewhere} {
@@ -38,7 +35,7 @@ func (o Options) ask(ctx context.Context, m Model, h *history.History, found che
 	case checker.Valid:
 		return a.notFound()
 	case checker.Invalid:
-		for _, question := range []func() error{a.whichModel, func() error { return otherSpelling(m, h) }, a.keyInValue, a.mayHaveHappened, a.meansNothing, a.wasEmpty, a.beforeItsWrite} {
+		for _, question := range []func() error{a.whichModel, func() error { return otherSpelling(m, t) }, a.keyInValue, a.mayHaveHappened, a.meansNothing, a.wasEmpty, a.beforeItsWrite} {
 			if err := question(); err != nil {
 				return err
 			}
@@ -122,11 +119,21 @@ func (a *asker) changed(change func(e *history.Event)) *asker {
 // lostValue matches what programs write in place of a value that they cannot write.
 var lostValue = regexp.MustCompile(`\x{FFFD}|"(#(REF|VALUE|DIV/0|NUM|NULL|SPILL|CALC)!|#N/A|#NAME\?|NaN|undefined|\[object \w+\])"`)
 
+// mayBeLost is much faster than lostValue, and true for everything that lostValue matches.
+func mayBeLost(v []byte) bool {
+	for i, c := range v {
+		if c >= utf8.RuneSelf || i > 0 && v[i-1] == '"' && (c == '#' || c == 'N' || c == 'u' || c == '[') {
+			return true
+		}
+	}
+	return false
+}
+
 // lostValues returns an error if an argument has lost its value, or letters of it.
 func (a *asker) lostValues() error {
-	for _, e := range a.h.Events {
-		if e.Kind == history.Invoke && lostValue.Match(e.Value) {
-			return &history.MalformedError{Event: e, Msg: fmt.Sprintf("value: %.60s has lost its value or letters of it, so different values may have become equal; want the value that the client sent", e.Value)}
+	for i := range a.h.Events {
+		if e := &a.h.Events[i]; e.Kind == history.Invoke && mayBeLost(e.Value) && lostValue.Match(e.Value) {
+			return &history.MalformedError{Event: *e, Msg: fmt.Sprintf("value: %.60s has lost its value or letters of it, so different values may have become equal; want the value that the client sent", e.Value)}
 		}
 	}
 	return nil

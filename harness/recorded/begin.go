@@ -45,8 +45,11 @@ func (o Options) initByEvents(model string) bool {
 // begin adds operations before the history that give each object its content from
 // Options.Init. Their indexes are negative. The returned options have no Init then.
 func (o Options) begin(m Model, h *history.History) (Options, *history.History, error) {
+	if !o.initByEvents(m.Name) {
+		return o, h, nil
+	}
 	t, err := history.NewTable(h)
-	if !o.initByEvents(m.Name) || err != nil && !history.CompletionOnly(h) {
+	if err != nil && !history.CompletionOnly(h) {
 		return o, h, nil // the check itself returns this error
 	}
 	b := filler{h: h, f: fillers()[m.Name], process: 1}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -139,32 +138,10 @@ func otherForm(v string) string {
 	return strconv.Quote(v)
 }
 
-// Garbage is collected less often for files with fewer bytes than smallFile.
-// With the usual settings, the garbage collector would take most of the time
-// for such a small file.
-const smallFile = 8 << 20
-
-// tuneGarbageCollector sets how often garbage is collected while a file of
-// transactions is judged. The returned function restores the old settings.
-func (o Options) tuneGarbageCollector(f *history.File) (reset func()) {
-	// When the memory in use comes near the limit, the garbage collector runs
-	// more often, so that the limit is not exceeded.
-	limit, percent := debug.SetMemoryLimit(o.Memory/10*9), -1
-	if f.Size() < smallFile {
-		percent = debug.SetGCPercent(400)
-	}
-	return func() {
-		debug.SetMemoryLimit(limit)
-		if percent >= 0 {
-			debug.SetGCPercent(percent)
-		}
-	}
-}
-
 // checkFileOfTransactions judges a file of transactions. Such a file may be
 // large, so its values are converted to numbers while it is read.
 func (o Options) checkFileOfTransactions(ctx context.Context, f *history.File) (reports.Results, error) {
-	defer o.tuneGarbageCollector(f)()
+	defer limitHeap(o.Memory)()
 	l, readErr := txn.Read(f, o.Model, o.Ignore...)
 	res, err := o.judgeLog(ctx, f.Name, l, readErr)
 	return o.askAborted(f, res, err)
@@ -201,7 +178,7 @@ func (o Options) askAborted(f *history.File, res reports.Results, err error) (re
 // has only transactions of one kind. Transactions can be read much faster than
 // other operations. For any other file, ok is false.
 func (o Options) checkAnyTransactions(ctx context.Context, f *history.File) (res reports.Results, ok bool, err error) {
-	defer o.tuneGarbageCollector(f)()
+	defer limitHeap(o.Memory)()
 	l := txn.ReadAny(f)
 	if l == nil {
 		return res, false, nil

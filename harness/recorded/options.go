@@ -64,6 +64,9 @@ type Options struct {
 	// Shrink also searches for the fewest transactions that show the first
 	// anomaly.
 	Shrink bool
+	// VerdictOnly leaves out the figures that neither the verdict nor the witnesses need,
+	// like availability and staleness.
+	VerdictOnly bool
 	// Certificates, if set, gets the linearization of each key.
 	Certificates io.Writer
 	// Note, if set, is called with each assumption about a file.

@@ -32,6 +32,7 @@ func Check(ctx context.Context, f *history.File, o Options) (res reports.Results
 			o.note("%s: --ignore %s: no operation has this field", f.Name, strings.Join(f.Unused, ","))
 		}
 	}()
+	defer tuneGarbageCollector(f)()
 	f.Rename, f.TextNumbers = o.Rename, o.TextNumbers
 	plain := len(o.Rename) == 0 && !o.TextNumbers && (o.Init == "" || o.Model == txn.RWRegister)
 	if plain && isolationKind(o.Model) {
@@ -85,7 +86,7 @@ func Check(ctx context.Context, f *history.File, o Options) (res reports.Results
 	if h.Unowned && m.needsProcesses(o.Consistency) {
 		return unjudgedResult(path, readErr, fmt.Errorf("not all operations name their process, and %s is about what each process did", cmp.Or(o.Consistency, m.Name)))
 	}
-	return o.judgeOperations(ctx, path, m, h, readErr)
+	return o.judgeOperations(ctx, path, m, h, t, readErr)
 }
 
 // Unread returns the result for a file that cannot be judged.
@@ -112,8 +113,8 @@ func (m Model) needsProcesses(level string) bool {
 }
 
 // judgeOperations checks operations against a model, and then makes all
-// possible measurements.
-func (o Options) judgeOperations(ctx context.Context, path string, m Model, h *history.History, readErr error) (reports.Results, error) {
+// possible measurements. t has the calls of h, or is nil if the events do not form calls.
+func (o Options) judgeOperations(ctx context.Context, path string, m Model, h *history.History, t *history.Table, readErr error) (reports.Results, error) {
 	if err := o.checkUse(m.Name); err != nil {
 		return unjudgedResult(path, readErr, err)
 	}
@@ -123,6 +124,9 @@ func (o Options) judgeOperations(ctx context.Context, path string, m Model, h *h
 		return unjudgedResult(path, readErr, err)
 	}
 	recorded.Clients = h.Clients // begin may have added one
+	if h != recorded {
+		t, _ = history.NewTable(h) // the check itself reports an error
+	}
 	c, err := o.checker(m)
 	if err != nil {
 		return unjudgedResult(path, readErr, err)
@@ -138,13 +142,15 @@ func (o Options) judgeOperations(ctx context.Context, path string, m Model, h *h
 		return unjudgedResult(path, readErr, bad)
 	}
 	nameLines(results[0].Anomalies, h)
-	if err := o.ask(limit, m, h, results[0]); err != nil {
-		return unjudgedResult(path, readErr, err)
+	if t != nil {
+		if err := o.ask(limit, m, h, t, results[0]); err != nil {
+			return unjudgedResult(path, readErr, err)
+		}
 	}
 	if results[0].Verdict == checker.Invalid && !o.knowsBeginning() && strings.HasSuffix(m.Name, "register") {
 		o.note("%s: capstan assumes that each register began without a value; otherwise name the value with --init VALUE", path)
 	}
-	if n := o.ignoredReads(m, h); n > 0 {
+	if n := o.ignoredReads(m, t); n > 0 {
 		o.note("%s: ignored %s of nil; --nil absent also checks such reads", path, number.Of(n, "read"))
 	}
 	res := reports.Summarize(append(results, incompleteResult(readErr, len(recorded.Events))...), recorded)
@@ -152,7 +158,9 @@ func (o Options) judgeOperations(ctx context.Context, path string, m Model, h *h
 	// used all its time.
 	limit, cancel = context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
-	harness.Measure(limit, &res, recorded, o.staleness())
+	if !o.VerdictOnly {
+		harness.Measure(limit, &res, recorded, o.staleness())
+	}
 	if h == recorded { // the weaker models do not know that the initial values came first
 		harness.Classify(limit, &res, h, o.models())
 	}
@@ -179,9 +187,8 @@ func nameLines(all []checker.Anomaly, h *history.History) {
 
 // ignoredReads returns how many reads of registers the check ignored because
 // they returned null.
-func (o Options) ignoredReads(m Model, h *history.History) int {
-	t, err := history.NewTable(h)
-	if err != nil || !o.nilMatchesAny() || m.Name != "register" && m.Name != "cas-register" {
+func (o Options) ignoredReads(m Model, t *history.Table) int {
+	if t == nil || !o.nilMatchesAny() || m.Name != "register" && m.Name != "cas-register" {
 		return 0
 	}
 	ignored := 0

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 
 	"github.com/capstan-dev/capstan/history"
@@ -15,6 +16,8 @@ import (
 // version is the version of the program. command is the command that repeats
 // the check.
 func Report(dir string, f *history.File, o Options, res reports.Results, version, command string) (reports.Run, error) {
+	defer tuneGarbageCollector(f)()
+	runtime.GC() // the history of the check is no longer needed, so the next one can have its memory
 	r := reports.Run{Dir: plan.Dir(dir), Results: res}
 	h, _, err := f.Read(o.Ignore...)
 	if len(h.Events) == 0 {
@@ -36,19 +39,14 @@ func Report(dir string, f *history.File, o Options, res reports.Results, version
 	if err := r.Dir.WriteInfo(info); err != nil {
 		return r, err
 	}
-	if _, res.Judged, err = reports.ReadHistory(r.Dir); err != nil {
+	runtime.GC()
+	if r.History, r.Results.Judged, err = reports.ReadHistory(r.Dir); err != nil {
 		return r, err
 	}
-	b, err := res.JSON()
-	if err != nil {
+	if r.Info, err = r.Dir.ReadInfo(); err != nil {
 		return r, err
 	}
-	if err := os.WriteFile(r.Dir.Results(), b, 0o644); err != nil {
-		return r, fmt.Errorf("write report: %w", err)
-	}
-	if r, err = reports.Load(dir); err != nil {
-		return r, err
-	}
+	r.Plan, r.History.Clients = info.Recorded.Plan(), res.Clients
 	return r, reports.WriteAll(r)
 }
 

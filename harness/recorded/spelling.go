@@ -16,10 +16,9 @@ import (
 // same value, but are written differently. For example, some clients write the
 // number 5 and read the text "5". To the check, such an answer would be a value
 // that nobody wrote. The same is true for keys.
-func otherSpelling(m Model, h *history.History) error {
+func otherSpelling(m Model, t *history.Table) (err error) {
 	models := []string{"register", "cas-register", "fifo-queue", "unordered-queue", "stack", "total-queue", "list", "grow-set", "set", "set-full"}
-	t, err := history.NewTable(h)
-	if err != nil || !slices.Contains(models, m.Name) {
+	if !slices.Contains(models, m.Name) {
 		return nil
 	}
 	type place struct{ key, value string }

@@ -4,7 +4,10 @@ package jsonvalue
 
 import (
 	"encoding/json"
+	"math"
+	"math/bits"
 	"slices"
+	"strconv"
 
 	"github.com/capstan-dev/capstan/history"
 )
@@ -12,42 +15,75 @@ import (
 // Names assigns numbers to JSON values. Equal values get the same number. null
 // has the number 0.
 type Names struct {
-	numbers map[int64]int32 // for short integers, which are the most common values
-	texts   map[string]int32
-	values  []json.RawMessage
+	// values has, by number, the value itself if it is a short integer, which is most
+	// common. For other values, it has firstText + the position in texts.
+	values []int64
+	slots  []int32 // a hash table with the numbers of the short integers; 0 is free
+	texts  []string
+	byText map[string]int32
 }
 
+const firstText = math.MinInt64
+
 // NewNames returns a Names that contains only null.
-func NewNames() *Names {
-	return &Names{numbers: map[int64]int32{}, texts: map[string]int32{"null": 0}, values: []json.RawMessage{json.RawMessage("null")}}
+func NewNames() *Names { return NamesFor(0) }
+
+// NamesFor is like NewNames, and reserves memory for a number of values.
+func NamesFor(values int) *Names {
+	return &Names{values: append(make([]int64, 0, values+4), firstText), slots: make([]int32, 2<<bits.Len(uint(values+4))), texts: []string{"null"}}
 }
 
 // NumberOf returns the number of a value. A new value gets a new number.
 func (n *Names) NumberOf(v json.RawMessage) int32 {
 	i, short := shortInt(v)
 	if !short {
-		v = json.RawMessage(Canonical(v))
-		i, short = shortInt(v)
-	}
-	if short {
-		id, known := n.numbers[i]
-		if !known {
-			id = n.newNumber(v)
-			n.numbers[i] = id
+		if c, err := history.Canonical(v); err == nil {
+			v = c
 		}
-		return id
+		if i, short = shortInt(v); !short {
+			return n.numberOfText(v)
+		}
 	}
-	id, known := n.texts[string(v)]
-	if !known {
-		id = n.newNumber(v)
-		n.texts[string(v)] = id
+	slot := n.slotOf(i)
+	if *slot != 0 {
+		return *slot
 	}
-	return id
+	*slot, n.values = int32(len(n.values)), append(n.values, i)
+	if 2*(len(n.values)-len(n.texts)) > len(n.slots) {
+		n.slots = make([]int32, 2*len(n.slots))
+		for id, value := range n.values {
+			if !isText(value) {
+				*n.slotOf(value) = int32(id)
+			}
+		}
+	}
+	return int32(len(n.values) - 1)
 }
 
-func (n *Names) newNumber(v json.RawMessage) int32 {
-	n.values = append(n.values, v)
-	return int32(len(n.values) - 1)
+func isText(value int64) bool { return value < firstText/2 }
+
+// slotOf returns the slot that has the number of an integer, or else the one that is free for it.
+func (n *Names) slotOf(i int64) *int32 {
+	hash := uint64(i) * 0x9e3779b97f4a7c15
+	at, _ := bits.Mul64((hash^hash>>32)*0x9e3779b97f4a7c15, uint64(len(n.slots)))
+	for n.slots[at] != 0 && n.values[n.slots[at]] != i {
+		at = (at + 1) & uint64(len(n.slots)-1)
+	}
+	return &n.slots[at]
+}
+
+func (n *Names) numberOfText(v json.RawMessage) int32 {
+	id, known := n.byText[string(v)]
+	if known || IsNull(v) {
+		return id
+	}
+	if n.byText == nil {
+		n.byText = map[string]int32{}
+	}
+	id, text := int32(len(n.values)), string(v)
+	n.values, n.texts = append(n.values, firstText+int64(len(n.texts))), append(n.texts, text)
+	n.byText[text] = id
+	return id
 }
 
 // Text returns the value that has the given number, as JSON.
@@ -55,7 +91,10 @@ func (n *Names) Text(id int32) string {
 	if id < 0 || int(id) >= len(n.values) {
 		return "?"
 	}
-	return string(n.values[id])
+	if v := n.values[id]; isText(v) {
+		return n.texts[v-firstText]
+	}
+	return strconv.FormatInt(n.values[id], 10)
 }
 
 // Len returns how many values have a number.

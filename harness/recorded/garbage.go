@@ -1,0 +1,32 @@
+package recorded
+
+import (
+	"runtime/debug"
+
+	"github.com/capstan-dev/capstan/history"
+)
+
+// tuneGarbageCollector sets how often garbage is collected while a file is judged. With the
+// usual setting, the collector would take most of the time for a small file, and garbage
+// would double the memory for a large one. The returned function restores the old setting.
+func tuneGarbageCollector(f *history.File) (reset func()) {
+	const usual = 100
+	percent := usual
+	if f.Size() < 8<<20 {
+		percent = 400
+	} else if f.Size() > 16<<20 {
+		percent = 25
+	}
+	before := debug.SetGCPercent(percent)
+	if before != usual { // the user has chosen it
+		debug.SetGCPercent(before)
+	}
+	return func() { debug.SetGCPercent(before) }
+}
+
+// limitHeap lets the garbage collector run more often when the memory in use comes near a
+// limit. The returned function restores the old limit.
+func limitHeap(bytes int64) (reset func()) {
+	before := debug.SetMemoryLimit(bytes / 10 * 9)
+	return func() { debug.SetMemoryLimit(before) }
+}
