@@ -103,11 +103,16 @@ func openRegisters(k *keyCalls) (problem, error) {
 		return nil, err
 	}
 	model := objects.Registers(initial)
-	return openedRegisters(k, model, ops, at), nil
+	return openedRegisters(k, model, initial, ops, at), nil
 }
 
-func openedRegisters[S any](k *keyCalls, model spec.Model[S, []objects.Access, []int32], ops []spec.Op[[]objects.Access, []int32], at []int32) problem {
-	return &object[S, []objects.Access, []int32]{calls: k, model: model, ops: ops, at: at, needs: objects.NeedsRegisters}
+func openedRegisters[S any](k *keyCalls, model spec.Model[S, []objects.Access, []int32], initial map[int32]int32, ops []spec.Op[[]objects.Access, []int32], at []int32) problem {
+	return &object[S, []objects.Access, []int32]{
+		calls: k, model: model, ops: ops, at: at, needs: objects.NeedsRegisters, named: judgeName,
+		special: func(ops []spec.Op[[]objects.Access, []int32], b spec.Budget) spec.Finding[[]int32] {
+			return judgeRegisters(ops, initial, b)
+		},
+	}
 }
 
 // initialMap decodes the option Init if it maps keys to values.
@@ -179,9 +184,8 @@ func (t stepNames) parseList(v json.RawMessage) []int32 {
 }
 
 func openedTransactions[S any](k *keyCalls, model spec.Model[S, []objects.Step, [][]int32], ops []spec.Op[[]objects.Step, [][]int32], at []int32) problem {
-	type cell struct{ key, value int32 }
 	return &object[S, []objects.Step, [][]int32]{
-		calls: k, model: model, ops: ops, at: at,
+		calls: k, model: model, ops: ops, at: at, special: judgeTransactions, named: judgeName,
 		needs: func(ops []spec.Op[[]objects.Step, [][]int32]) [][]int32 {
 			setters := map[cell][]int32{}
 			for i := range ops {

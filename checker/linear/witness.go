@@ -73,7 +73,7 @@ func (x *object[S, In, Out]) buildWitnesses(d decision, sc *timeline, b spec.Bud
 	}
 	if len(out) == 0 {
 		s := &shrinker[S, In, Out]{x: x, budget: b}
-		s.cutAfterFault(d.frontier, len(d.conflicts) == 0)
+		s.cutAfterFault(d.frontier, len(d.conflicts) == 0 && d.frontier != spec.Never)
 		s.runSafely(s.shrinkWithExcuses)
 		out = append(out, x.buildWitness(s, sc))
 	} else if s, ok := x.faultBefore(known, b); ok {

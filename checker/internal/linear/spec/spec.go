@@ -103,7 +103,7 @@ type Finding[Out any] struct {
 	// Frontier is set if a search decided that the history is Illegal, but
 	// found no conflicts. Frontier is the time of the last call that the search
 	// considered. The operations that were called up to this time have no
-	// linearization.
+	// linearization. Frontier is Never if the decider does not know such a time.
 	Frontier int64
 	// If the outcome is Undecided or Inapplicable, the field Why gives the
 	// reason in one clause: the budget that ran out, or the precondition that
