@@ -180,7 +180,7 @@ func (d *decoder) splitRow(columns []*column, cells []string) {
 		d.compact = appendCell(d.compact, cell)
 		v := d.compact[start:]
 		odd := v[0] == '[' || v[0] == '{' || v[0] == '"' && (cell[0] == '"' || bytes.IndexByte(v, '\\') >= 0)
-		d.members = append(d.members, member{columns[i], v, naturalOf(v), odd})
+		d.addMember(columns[i], v, naturalOf(v), odd)
 	}
 }
 

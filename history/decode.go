@@ -149,7 +149,7 @@ func (d *decoder) split(b []byte) (end int, ok bool) {
 		n, digits := leadingNatural(b[i:])
 		end = i + digits
 		if n >= 0 && end < len(b) && (b[end] == ',' || b[end] == '}') {
-			d.members = append(d.members, member{s.column, b[i:end], n, false})
+			d.addMember(s.column, b[i:end], n, false)
 			i = end
 			continue
 		}
@@ -163,9 +163,16 @@ func (d *decoder) split(b []byte) (end int, ok bool) {
 			d.compact = appendCompact(d.compact, v)
 			v = d.compact[start:]
 		}
-		d.members = append(d.members, member{s.column, v, -1, k.odd})
+		d.addMember(s.column, v, -1, k.odd)
 		i = end
 	}
+}
+
+// addMember sets the fields one by one, which is much faster than to append a whole member.
+func (d *decoder) addMember(c *column, v []byte, natural int64, odd bool) {
+	d.members = append(d.members, member{})
+	m := &d.members[len(d.members)-1]
+	m.column, m.value, m.natural, m.odd = c, v, natural, odd
 }
 
 // parseName parses the text before the value of a member, like `, "time": `. The result

@@ -93,23 +93,30 @@ func (s *skipper) array(b []byte, i, depth int) (int, bool) {
 	if i = s.gap(b, i+1); i < len(b) && b[i] == ']' {
 		return i + 1, true
 	}
-	for i < len(b) {
+	for start := i; i < len(b); {
 		if b[i]-'1' < 9 { // most elements are natural numbers
-			i += numberRun(b[i:], ',')
-			end := i
-			if i < len(b) && b[i] != '0' {
-				end = skipDigits(b, i)
-			}
-			if end > i && end < len(b) && b[end] == ',' {
-				i = end + 1
+			end := skipDigits(b, i+1)
+			if end < len(b) && b[end] == ',' {
+				if i = end + 1; end-start > 4 && i < len(b) && b[i]-'1' < 9 && b[start]-'1' < 9 {
+					i += numberRun(b[i:], ',')
+				}
 				continue
 			}
-			if end > i && end < len(b) && b[end] == ']' {
+			if end < len(b) && b[end] == ']' {
 				return end + 1, true
 			}
 		}
 		var ok bool
-		if i, ok = s.value(b, i, depth+1); !ok {
+		switch c := b[i]; {
+		case c == ' ' && s.blanks:
+			s.spaced, i = true, i+1
+			continue
+		case c == '"':
+			i, ok = s.quoted(b, i)
+		default:
+			i, ok = s.value(b, i, depth+1)
+		}
+		if !ok {
 			return i, false
 		}
 		if i = s.gap(b, i); i == len(b) || b[i] != ',' {

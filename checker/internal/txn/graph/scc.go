@@ -7,6 +7,17 @@ package graph
 // gives the component of each vertex, or none. The algorithm is Tarjan's (SIAM
 // J. Comput. 1, 1972), without recursion.
 func (g *Graph) findComponents(allow Set) (of []int32, count int32) {
+	return g.visitAll(allow, false)
+}
+
+// hasCycle is faster than findComponents, because most edges lead to later transactions. So
+// a search that begins with the last transaction stays in a small part of the memory.
+func (g *Graph) hasCycle() bool {
+	_, count := g.visitAll(^Set(0), true)
+	return count > 0
+}
+
+func (g *Graph) visitAll(allow Set, backwards bool) (of []int32, count int32) {
 	n := int32(g.Vertices())
 	of = make([]int32, n)
 	t := tarjan{g: g, allow: allow, of: of, low: make([]int32, n), at: make([]int32, n)}
@@ -15,8 +26,14 @@ func (g *Graph) findComponents(allow Set) (of []int32, count int32) {
 		t.at[v] = g.start[v]
 	}
 	for v := range n {
+		if backwards && int(v) < g.Txns {
+			v = int32(g.Txns) - 1 - v
+		}
 		if t.low[v] == 0 {
 			t.visit(v)
+		}
+		if backwards && t.count > 0 {
+			break
 		}
 	}
 	return of, t.count

@@ -122,10 +122,10 @@ type Cycles struct {
 // class. For most classes, it takes linear time to decide whether there is a
 // cycle. The exception is G-single.
 func Search(g *Graph, o Options) Cycles {
-	of, count := g.findComponents(^Set(0))
-	if count == 0 {
+	if !g.hasCycle() {
 		return Cycles{}
 	}
+	of, count := g.findComponents(^Set(0))
 	sub, names := g.componentGraph(of)
 	s := &search{o: o, implied: make([]uint32, count), specs: cycleClasses()}
 	sizes := make([]int, count)

@@ -92,7 +92,9 @@ func (b *builder) add(e *history.Event) error {
 
 // addTxn adds a call whose events have the positions invoke and complete.
 func (b *builder) addTxn(p history.Pair, invoke, complete int32) error {
-	t := Txn{Invoke: invoke, InvokeIndex: Never, Complete: complete, CompleteIndex: Never, Outcome: Info}
+	b.log.Txns = append(b.log.Txns, Txn{})
+	t := &b.log.Txns[len(b.log.Txns)-1]
+	t.Invoke, t.InvokeIndex, t.Complete, t.CompleteIndex, t.Outcome = invoke, Never, complete, Never, Info
 	first, last := cmp.Or(p.Invoke, p.Complete), cmp.Or(p.Complete, p.Invoke)
 	t.Start, t.End, t.Process = first.Time, last.Time, int32(first.Process)
 	if node := cmp.Or(last.Node, first.Node); node != "" {
@@ -122,7 +124,6 @@ func (b *builder) addTxn(p history.Pair, invoke, complete int32) error {
 		return &history.MalformedError{Event: *last, Msg: "the history is too large: want fewer than 2^31 micro-operations"}
 	}
 	t.Last = int32(len(b.log.Mops))
-	b.log.Txns = append(b.log.Txns, t)
 	if first == last || value == nil || b.repeats(value, first.Value) {
 		return nil
 	}

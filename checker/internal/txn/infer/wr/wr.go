@@ -148,6 +148,7 @@ func (w *inference) inferEdges() (edges []graph.Edge, cyc []cyclicKey, open int)
 	half = min(half, len(w.log.Keys))
 	work := func(from, to int) (p part) {
 		e := &edgeBuilder{versionOrderSearch: w.newOrderSearch()}
+		e.edges = make([]graph.Edge, 0, len(w.touches)-int(w.keys.start[from])) // the first part later gets the others
 		for k := from; k < to; k++ {
 			e.keyEdges(int32(k), w.keys.touchesOf(int32(k)))
 		}
