@@ -180,8 +180,8 @@ func (r reader) serve(command string) {
 // TestFilesOfThePages validates the plans and systems that the pages show. An
 // excerpt first gets the fields that it leaves out.
 func TestFilesOfThePages(t *testing.T) {
-	const system = "endpoints: [http://127.0.0.1:1]\n"
-	rest := map[string]string{"stop": "target: sim/raft\n", "client": system, "error": system + "register: {read: 'GET /{key}', write: 'PUT /{key} {value}'}\n"}
+	const system, registers = "endpoints: [http://127.0.0.1:1]\n", "register: {read: 'GET /{key}', write: 'PUT /{key} {value}'}\n"
+	rest := map[string]string{"stop": "target: sim/raft\n", "client": system, "error": system + registers, "levels": system + registers}
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {

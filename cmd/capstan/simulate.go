@@ -33,8 +33,16 @@ func (a *app) simulateCommand() *cobra.Command {
 		Use:   "simulate",
 		Short: "Write a history of transactions with a known answer",
 		Long: `Runs concurrent clients against an in-memory database, and writes the history. The
-database keeps the chosen isolation level and no stronger one. --anomaly adds
-anomalies to the history. The same flags always give the same history.
+database keeps the chosen isolation level and no stronger one. The same flags always
+give the same history. Use such histories to test and to benchmark checkers.
+
+--anomaly adds anomalies, each with as few transactions as possible, on keys and
+processes of its own. With --txns 0, the history has nothing else. In the file of
+--answers, "transactions" has the index of each completion, "finding" is the name that
+checkers give to the anomaly, and "refutes" has the weakest models that it violates.
+
+A checker can infer little about a key with many versions. For closed-predicate, make
+many histories with fewer than 100 transactions each.
 
 Isolation levels: ` + strings.Join(simulate.Levels(), ", ") + `.
 

@@ -44,5 +44,18 @@ func Targets() []targets.Target {
 		dynamodb.Target{},
 		spanner.Target{},
 		riak.Target{},
+		fromLibrary("mongodb"),
+		fromLibrary("consul"),
+		fromLibrary("couchdb"),
+		fromLibrary("etcd-http"),
 	}
+}
+
+// fromLibrary returns the target for a file in targets/own/library.
+func fromLibrary(name string) targets.Target {
+	t, err := own.ReadFile("library:" + name)
+	if err != nil {
+		panic(err) // the file is embedded
+	}
+	return t
 }

@@ -43,7 +43,7 @@ var layers = [][]string{
 	{"workloads/longfork", "workloads/sequential"}, // they use the interfaces of other workloads
 	{"targets"},
 	{"targets/deploy", "targets/internal"},
-	{"targets/targettest"},
+	{"targets/targettest", "targets/internal/mongowire"},
 	{"targets/sim", "targets/postgres", "targets/mysql", "targets/cassandra", "targets/redis", "targets/dynamodb", "targets/spanner", "targets/riak", "targets/etcd"},
 	{"targets/own"}, // speaks the protocols of others
 	{"reports"},
@@ -68,6 +68,7 @@ var fences = map[string]struct{ folder, why string }{
 	"github.com/go-sql-driver/mysql":           {"targets/mysql", "a driver belongs to its target"},
 	"go.etcd.io/raft":                          {"targets/sim", "the protocol belongs to its target"},
 	"go.etcd.io/etcd":                          {"targets/etcd", "a driver belongs to its target"},
+	"go.mongodb.org/mongo-driver":              {"targets/internal/mongowire", "a driver belongs to its protocol"},
 	"github.com/gomodule/redigo":               {"targets/redis", "a driver belongs to its target"},
 	"github.com/aws/aws-sdk-go-v2":             {"targets/dynamodb", "a driver belongs to its target"},
 	"github.com/apache/cassandra-gocql-driver": {"targets/cassandra", "a driver belongs to its target"},

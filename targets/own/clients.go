@@ -97,6 +97,8 @@ func (c *clients) connect(ctx context.Context, node string) (requester, error) {
 	}
 	if u != nil && strings.HasPrefix(u.Scheme, "grpc") {
 		return openGRPC(ctx, w, u, c.s, &c.methods)
+	} else if u != nil && u.Scheme == "mongodb" {
+		return openMongo(ctx, w, u, c.s)
 	} else if u != nil && !isHTTP(u.Scheme) {
 		return connectStatements(ctx, w, u)
 	}
@@ -176,12 +178,29 @@ func (c *clients) describePlace(node string) string {
 	return fmt.Sprintf("%s, which the field %s of %s names", place, field, filepath.Base(c.s.path))
 }
 
-// setUp performs the requests that prepare the system before the run. Each request must succeed
-// once, on any node.
+// setupPatience is how long setUp repeats a request whose error may be a mistake in the file.
+const setupPatience = 10 * time.Second
+
+// setUp performs the requests that prepare the system before the run. Each one goes to
+// node after node until it succeeds. A request may have succeeded without an answer. So
+// when it is sent again, an answer of the field unmet means that its work is done.
 func (c *clients) setUp(ctx context.Context, nodes []string) error {
-	for ; c.setups < len(c.s.setup); c.setups++ {
-		if err := c.askAny(ctx, nodes, c.s.setup[c.setups]); err != nil {
-			return fmt.Errorf("prepare the system: %w", err)
+	tell := deploy.LogWaiting(c.spec.Log)
+	for began, again := time.Now(), false; c.setups < len(c.s.setup); {
+		err := c.askAny(ctx, nodes, c.s.setup[c.setups], again)
+		if again = err != nil; err == nil {
+			c.setups, began = c.setups+1, time.Now()
+			continue
+		}
+		err = fmt.Errorf("prepare the system: setup[%d]: %w", c.setups, err)
+		if !mayPass(err) && time.Since(began) > setupPatience {
+			return err
+		}
+		tell(err)
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(5 * deploy.PollEvery):
 		}
 	}
 	return nil
@@ -193,7 +212,7 @@ func (c *clients) cleanUp(ctx context.Context, nodes []string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), answerTimeout)
 	defer cancel()
 	for _, r := range c.s.cleanup {
-		if err := c.askAny(ctx, nodes, r); err != nil {
+		if err := c.askAny(ctx, nodes, r, false); err != nil {
 			return fmt.Errorf("remove the data of the run: %w", err)
 		}
 	}
@@ -201,14 +220,14 @@ func (c *clients) cleanUp(ctx context.Context, nodes []string) error {
 }
 
 // askAny sends a request to one node after another, until it succeeds.
-func (c *clients) askAny(ctx context.Context, nodes []string, r *request) error {
+func (c *clients) askAny(ctx context.Context, nodes []string, r *request, again bool) error {
 	var errs []error
 	for _, n := range nodes {
 		_, err := c.askNode(ctx, n, r)
-		if err == nil {
+		if err == nil || again && errors.Is(err, errRefused) {
 			return nil
 		}
-		errs = append(errs, err)
+		errs = append(errs, fmt.Errorf("%s: %w", n, err))
 	}
 	return errors.Join(errs...)
 }
@@ -217,6 +236,9 @@ func (c *clients) askAny(ctx context.Context, nodes []string, r *request) error 
 // operations. Call prepare before the first operation of the run.
 func (c *clients) prepare(ctx context.Context, nodes []string) error {
 	if err := c.setUp(ctx, nodes); err != nil {
+		return err
+	}
+	if err := c.awaitLeader(ctx, nodes); err != nil {
 		return err
 	}
 	if c.programs == nil {
@@ -228,6 +250,22 @@ func (c *clients) prepare(ctx context.Context, nodes []string) error {
 		}
 	}
 	return c.probeOperations(ctx, nodes)
+}
+
+// awaitLeader waits for the end of an election, if a condition tells the leader.
+func (c *clients) awaitLeader(ctx context.Context, nodes []string) error {
+	if c.s.leader == nil || c.s.leader.want == nil {
+		return nil
+	}
+	tell := deploy.LogWaiting(c.spec.Log)
+	return deploy.Poll(ctx, deploy.PollEvery, func() error {
+		leaders, err := c.primaries(ctx, nodes)
+		if err == nil && len(leaders) != 1 {
+			err = fmt.Errorf("%d nodes meet the condition %s of the field leader, want one", len(leaders), c.s.leader.want.text)
+		}
+		tell(err)
+		return err
+	})
 }
 
 // closeDelay is how long a new connection must stay open to prove that a server
@@ -272,14 +310,30 @@ func (c *clients) askNode(ctx context.Context, node string, q *request) ([]byte,
 		return nil, nil
 	}
 	got, err := h.do(ctx, q, c.commonArguments())
-	return got.value, mustHold(got, err)
+	if err == nil && got.unmet {
+		return nil, errRefused
+	}
+	if err == nil && q.want != nil && !q.want.holds(q.want.path, got.value) {
+		err = notYet{fmt.Errorf("the answer %s does not meet the condition %s", shorten(got.value), q.want.text)}
+	}
+	return got.value, err
 }
 
-func (c *clients) askLeader(ctx context.Context, node string) (string, error) {
+// notYet is an answer that does not meet the condition of its request.
+type notYet struct{ error }
+
+func (notYet) Is(e error) bool { return e == errBusy }
+
+// askLeader returns true if a node meets the condition of the leader, or names itself.
+func (c *clients) askLeader(ctx context.Context, node string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	name, err := c.askNode(ctx, node, c.s.leader)
-	return string(bytes.Trim(name, `"`)), err
+	answer, err := c.askNode(ctx, node, c.s.leader)
+	if errors.As(err, new(notYet)) {
+		return false, nil
+	}
+	name := string(bytes.Trim(answer, `"`))
+	return err == nil && (c.s.leader.want != nil || name == node || strings.Contains(name, node+":")), err
 }
 
 func (c *clients) stop() {

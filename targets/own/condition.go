@@ -3,6 +3,7 @@ package own
 import (
 	"bytes"
 	"encoding/json"
+	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
@@ -18,8 +19,9 @@ type condition struct {
 	// path lists the names on the way to the field. In a list, a name stands for
 	// this field of any item, and a number for one item.
 	path []string
-	// compare is "=", "!=" or empty.
+	// compare is "=", "!=", "!" for a field without a value, or empty.
 	compare, value string
+	text           string // as in the file
 }
 
 // meanings tells what the answers of a system mean, except for those that the
@@ -27,8 +29,8 @@ type condition struct {
 type meanings struct {
 	// The field `fail` proves that a request had no effect, and the field `unmet`
 	// that its condition did not hold. After an answer in `errors`, the outcome is
-	// unknown.
-	fail, unmet, errors []condition
+	// unknown. If the field `ok` is set, a write is done only if it meets one of these.
+	ok, fail, unmet, errors []condition
 }
 
 // usualErrors are the fields by which many systems report an error in an answer
@@ -44,25 +46,38 @@ func usualErrors() (all []condition) {
 }
 
 var (
-	conditionForm = regexp.MustCompile(`^([\w-]+(?:\.[\w-]+)*)(?:\s*(!?=)\s*(.*))?$`)
+	conditionForm = regexp.MustCompile(`^(!?)([\w-]+(?:\.[\w-]+)*)?(?:\s*(!?=)\s*(.*))?$`)
 	wholeNumber   = regexp.MustCompile(`^-?\d+$`)
 )
 
-// conditions reads a list of conditions: statuses, FIELD, FIELD=VALUE and
-// FIELD!=VALUE.
-func (r *reader) conditions(f yamlnode.Field) []condition {
+// parseCondition reads FIELD, !FIELD, FIELD=VALUE and FIELD!=VALUE. Without a
+// field, the whole answer is compared.
+func parseCondition(text string) (c condition, ok bool) {
+	m := conditionForm.FindStringSubmatch(strings.ReplaceAll(text, eachItem+".", "."))
+	if m == nil || m[2]+m[3] == "" || m[1] != "" && m[2] != "" && m[3] != "" {
+		return c, false
+	}
+	if c = (condition{compare: m[1] + m[3], value: m[4], text: text}); m[2] != "" {
+		c.path = strings.Split(m[2], ".")
+	}
+	return c, c.compare != "!!="
+}
+
+// conditions reads a list of conditions, and of statuses from low to high.
+func (r *reader) conditions(f yamlnode.Field, low, high int) []condition {
 	all := []condition{}
 	for _, item := range r.Items(f) {
-		if wholeNumber.MatchString(item.Node.Value) {
-			all = append(all, condition{status: r.Integer(item, 300, 599)})
-			continue
+		text := item.Node.Value
+		if text == "" && !strings.HasPrefix(item.Node.Tag, "!!") {
+			text = item.Node.Tag // YAML takes !FIELD without quotes for a tag
 		}
-		m := conditionForm.FindStringSubmatch(item.Node.Value)
-		if m == nil {
-			r.Errorf(item, "want a status like 409, or a field of the answer like error.code, error.code=7 or status!=ok, got %s", yamlnode.Describe(item.Node))
-			continue
+		if wholeNumber.MatchString(text) {
+			all = append(all, condition{status: r.Integer(item, low, high)})
+		} else if c, ok := parseCondition(text); ok {
+			all = append(all, c)
+		} else {
+			r.Errorf(item, "want a status, like 201 or 409, or a field of the answer like error.code, error.code=7 or status!=ok, got %s", yamlnode.Describe(item.Node))
 		}
-		all = append(all, condition{path: strings.Split(m[1], "."), compare: m[2], value: m[3]})
 	}
 	return all
 }
@@ -70,10 +85,10 @@ func (r *reader) conditions(f yamlnode.Field) []condition {
 // oneHolds returns true if an answer meets one of the conditions.
 func oneHolds(all []condition, status int, body []byte) bool {
 	return slices.ContainsFunc(all, func(c condition) bool {
-		if len(c.path) == 0 {
+		if c.status != 0 {
 			return c.status == status
 		}
-		if c.compare != "!=" && !bytes.Contains(body, []byte(`"`+c.path[len(c.path)-1]+`"`)) {
+		if (c.compare == "" || c.compare == "=") && len(c.path) > 0 && !bytes.Contains(body, []byte(`"`+c.path[len(c.path)-1]+`"`)) {
 			return false // so most answers need not be parsed
 		}
 		return c.holds(c.path, body)
@@ -103,11 +118,22 @@ func (c condition) holds(path []string, v json.RawMessage) bool {
 	if s := ""; json.Unmarshal(v, &s) == nil {
 		text = s
 	}
+	equal := text == c.value || wholeNumber.MatchString(c.value) && string(v) == c.value+".0"
 	switch c.compare {
 	case "=":
-		return text == c.value
+		return equal
 	case "!=":
-		return text != c.value
+		return !equal
 	}
-	return !slices.Contains([]string{"", "null", "false", "0", "[]", "{}"}, text)
+	return slices.Contains([]string{"", "null", "false", "0", "[]", "{}"}, text) == (c.compare == "!")
+}
+
+// proving returns the conditions that can prove something about an answer. A missing
+// field proves nothing in an error, or in the answer to a request without a condition.
+func (m meanings) proving(all []condition, q *request, status int, body []byte) []condition {
+	lack := func(c condition) bool { return c.compare == "!" }
+	if !slices.ContainsFunc(all, lack) || q.conditional && status == http.StatusOK && bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) && !oneHolds(m.errors, status, body) {
+		return all
+	}
+	return slices.DeleteFunc(slices.Clone(all), lack)
 }

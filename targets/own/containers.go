@@ -35,12 +35,16 @@ var (
 )
 
 func startContainers(ctx context.Context, s *system, spec targets.Spec) (targets.System, error) {
+	image := s.nodeImage()
+	if image.Ref+spec.Image == "" && image.Files == nil {
+		return nil, fmt.Errorf("build an image from the package %s: this needs Linux and the program micromamba; install it, or name an image with --image", s.conda.name)
+	}
 	files, err := s.readFiles()
 	if err != nil {
 		return nil, err
 	}
 	d, err := deploy.Start(ctx, spec, deploy.Config{
-		Target: s.path, Images: map[string]cluster.Image{"node": s.nodeImage()},
+		Target: s.name, Images: map[string]cluster.Image{"node": image},
 		Nodes: func(images map[string]docker.ImageFacts) []docker.NodeSpec {
 			return s.nodeSpecs(spec, images["node"], files)
 		},
@@ -64,9 +68,11 @@ func (c *containers) Logs(ctx context.Context, dir string) error {
 
 var oddInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
+func (s *system) hasImage() bool { return s.image+s.build+s.conda.name != "" }
+
 func (s *system) nodeImage() cluster.Image {
 	if s.build == "" {
-		return cluster.Image{Ref: s.image}
+		return s.conda.addTo(cluster.Image{Ref: s.image})
 	}
 	name := strings.TrimSuffix(filepath.Base(s.path), filepath.Ext(s.path))
 	return cluster.Image{Name: "capstan-own-" + strings.Trim(oddInNames.ReplaceAllString(strings.ToLower(name), "-"), "-"), Files: os.DirFS(s.build)}
@@ -106,7 +112,7 @@ func (s *system) nodeSpecs(spec targets.Spec, image docker.ImageFacts, files []d
 	}
 	for i := range nodes {
 		v := s.variables(names, i, spec.Levels)
-		server := &docker.Server{Name: "server", Image: image.Ref, Files: files, Volumes: append(image.Volumes, s.data...)}
+		server := &docker.Server{Name: "server", Image: image.Ref, Files: files, Volumes: slices.Compact(slices.Sorted(slices.Values(slices.Concat(image.Volumes, s.data))))}
 		for _, word := range s.command {
 			server.Cmd = append(server.Cmd, v.replace(word))
 		}
@@ -173,13 +179,12 @@ func (c *containers) Ready(ctx context.Context) error {
 }
 
 // The method `primaries` asks all nodes for the leader, and returns the nodes
-// that name themselves as the leader.
+// that say that they are the leader.
 func (c *clients) primaries(ctx context.Context, nodes []string) (all []string, err error) {
 	var errs []error
 	for _, n := range nodes {
-		leader, err := c.askLeader(ctx, n)
-		errs = append(errs, err)
-		if err == nil && (leader == n || strings.Contains(leader, n+":")) {
+		leads, err := c.askLeader(ctx, n)
+		if errs = append(errs, err); leads {
 			all = append(all, n)
 		}
 	}

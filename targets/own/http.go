@@ -93,11 +93,15 @@ func (s *system) outcome(q *request, status int, body []byte, failed error) (rep
 		return statusError(status, body)
 	}
 	done := status == http.StatusOK || status == http.StatusCreated || status == http.StatusNonAuthoritativeInfo
+	named := len(s.answers.ok) > 0 && q.operation && !q.answers
+	done = done || named && slices.ContainsFunc(s.answers.ok, func(c condition) bool { return c.status == status })
 	switch {
-	case oneHolds(s.answers.unmet, status, body):
+	case oneHolds(s.answers.proving(s.answers.unmet, q, status, body), status, body):
 		return reply{unmet: true}, nil
-	case oneHolds(s.answers.fail, status, body):
+	case oneHolds(s.answers.proving(s.answers.fail, q, status, body), status, body):
 		return reply{}, targets.NotApplied(why())
+	case status/100 == 2 && named && !oneHolds(s.answers.ok, status, body):
+		return reply{}, fmt.Errorf("the answer meets no condition of the field ok: %w", why())
 	case status == http.StatusNoContent, status == http.StatusResetContent:
 		return reply{}, nil
 	case status/100 == 2 && oneHolds(s.answers.errors, status, body):

@@ -218,7 +218,7 @@ func (c *clients) probeOperations(ctx context.Context, nodes []string) error {
 	}
 	for {
 		err := c.probeNodes(ctx, nodes)
-		if err == nil || !slices.ContainsFunc([]error{errBusy, history.ErrNotConnected, context.DeadlineExceeded}, func(e error) bool { return errors.Is(err, e) }) {
+		if err == nil || !mayPass(err) {
 			return err
 		}
 		select {
@@ -227,6 +227,11 @@ func (c *clients) probeOperations(ctx context.Context, nodes []string) error {
 		case <-time.After(probeCall):
 		}
 	}
+}
+
+// mayPass returns true for the errors of a system that is starting, or electing a leader.
+func mayPass(err error) bool {
+	return slices.ContainsFunc([]error{errBusy, history.ErrNotConnected, context.DeadlineExceeded}, func(e error) bool { return errors.Is(err, e) })
 }
 
 func (c *clients) probeNodes(ctx context.Context, nodes []string) error {
@@ -332,6 +337,9 @@ func (p *prober) tryCAS(ctx context.Context) error {
 			return s.Done, err
 		})
 	}
+	if q := p.s.requests["register"]["cas"]; q != nil && len(q.before) > 0 {
+		return p.tryCASInSteps(ctx)
+	}
 	if done, err := swap(3, 4); err != nil || !done {
 		return nil // the outcome is unknown or right
 	}
@@ -349,6 +357,25 @@ func (p *prober) tryCAS(ctx context.Context) error {
 		return nil
 	}
 	return errors.New("register: a cas that found another value gets the same answer as a successful one; write into the field unmet how capstan can tell, like \"unmet: swapped=false\"; an SQL statement or a client program must return false instead; or leave out the cas")
+}
+
+// tryCASInSteps finds out how the steps of a cas are answered if they find no value,
+// and if they succeed. A wrong field would make each cas look as if it had found another value.
+func (p *prober) tryCASInSteps(ctx context.Context) error {
+	swap := func(key int) (register.Swap, error) {
+		return probe(ctx, p, func(r register.Store, ctx context.Context) (register.Swap, error) { return r.CAS(ctx, key, 1, 2) })
+	}
+	if s, err := swap(absentKey); err != nil {
+		return fmt.Errorf("register: cas of a key without a value: %w", err)
+	} else if s.Done {
+		return errors.New("register: a cas succeeds although the key has no value; want a step like \"{now} = {old}\"")
+	}
+	if s, err := swap(probeKey); err != nil {
+		return fmt.Errorf("register: cas: %w", err)
+	} else if !s.Done {
+		return errors.New("register: a cas is refused although the key has the old value; are the fields that its steps keep right?")
+	}
+	return nil
 }
 
 // tryLock finds out how the system answers if somebody else has a lock.

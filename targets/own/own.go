@@ -5,6 +5,7 @@
 package own
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"path/filepath"
@@ -23,11 +24,13 @@ var (
 	_ targets.Images = (*Target)(nil)
 )
 
-// Name implements targets.Target. The name is the path of the file.
-func (t *Target) Name() string { return t.s.path }
+// Name implements targets.Target. The name is the path of the file, or the name in the library.
+func (t *Target) Name() string { return cmp.Or(t.s.name, t.s.path) }
 
 // Doc implements targets.Target.
-func (t *Target) Doc() string { return "the system that " + filepath.Base(t.s.path) + " describes" }
+func (t *Target) Doc() string {
+	return cmp.Or(t.s.doc, "the system that "+filepath.Base(t.s.path)+" describes")
+}
 
 // Topologies implements targets.Target. There is one topology, without a name.
 func (t *Target) Topologies() []targets.Topology {
@@ -35,6 +38,9 @@ func (t *Target) Topologies() []targets.Topology {
 	top := targets.Topology{
 		Doc: t.Doc(), Nodes: s.nodes, Min: 1, Max: max(s.nodes, 9), Levels: s.levels,
 		Claims: s.claims, Conn: &conn{s: s}, Shared: s.project != nil || len(s.endpoints) > 0,
+	}
+	if t.Name() != s.path { // the files of the library name their nodes
+		top.Min, top.Max = s.nodes, s.nodes
 	}
 	if s.project != nil {
 		top.Min, top.Max, top.Names = s.nodes, s.nodes, s.project.names
@@ -67,27 +73,12 @@ func (s *system) faults() []string {
 	})
 }
 
-// claim is a consistency model that the file claims for a value of a level. If
-// the level is empty, the claim is for all levels.
-type claim struct{ level, value, model string }
-
-// The method `claims` returns what the file claims at the levels of a run. If
-// several claims fit, the first one counts.
-func (s *system) claims(spec targets.Spec) targets.Claims {
-	for _, c := range s.claimed {
-		if c.level == "" || spec.Levels[c.level] == c.value {
-			return targets.Stated(c.model, filepath.Base(s.path))
-		}
-	}
-	return targets.Claims{}
-}
-
 // Secrets implements targets.Secrets.
 func (t *Target) Secrets() []string { return t.s.secrets }
 
 // Images implements targets.Images.
 func (t *Target) Images() []cluster.Image {
-	if t.s.image == "" && t.s.build == "" {
+	if !t.s.hasImage() {
 		return nil
 	}
 	return []cluster.Image{t.s.nodeImage()}
@@ -97,6 +88,13 @@ func (t *Target) Images() []cluster.Image {
 func (t *Target) Start(ctx context.Context, spec targets.Spec) (targets.System, error) {
 	if _, err := targets.FindTopology(t, spec); err != nil {
 		return nil, err
+	}
+	if len(t.s.variants) > 0 {
+		s, err := t.s.at(spec.Levels)
+		if err != nil {
+			return nil, err
+		}
+		t = &Target{s}
 	}
 	switch {
 	case t.s.missing != nil:

@@ -69,7 +69,7 @@ func TestMistakes(t *testing.T) {
 		"variable in a command": {good + "command: kv ${nmae}\n", `unknown variable ${nmae}`},
 		"client without list":   {"image: x\nport: 80\nclient: python3 client.py\n", "the field workloads is missing"},
 		"status":                {good + "fail: 200\n", "kv.yaml:6:7: fail: want a whole number from 300 to 599"},
-		"condition":             {good + "error: !Ok\n", "error: want a status like 409, or a field of the answer"},
+		"condition":             {good + "error: a/b\n", "error: want a status, like 201 or 409, or a field of the answer"},
 		"useless field":         {good + "workloads: register\n", "workloads: this field has a meaning only with client"},
 		"path in a URL":         {"endpoints: [http://localhost/api]\n", "write the path /api into the requests"},
 		"options in a URL":      {"endpoints: postgres://a/b?sslmode=prefer\n", "endpoints: sslmode=prefer; it can be disable, require"},
@@ -393,7 +393,7 @@ claim: {quorum=yes: linearizable, quorum=no: causal}
 	}
 }
 
-// TestSetup checks that each request of setup is sent only once, and the requests of cleanup at the
+// TestSetup checks that each request of setup is sent until it succeeds, and the requests of cleanup at the
 // end. A system becomes ready several times: before and after the workload prepares its data, and
 // after the last fault.
 func TestSetup(t *testing.T) {
@@ -420,9 +420,6 @@ ids: {next: POST /id}
 	sys, err := target.Start(t.Context(), targets.Spec{Nodes: 1, Levels: map[string]string{"size": "large"}})
 	if err != nil {
 		t.Fatal(err)
-	}
-	if err := sys.Ready(t.Context()); err == nil || !strings.Contains(err.Error(), "503") {
-		t.Errorf("a refused request: %v", err)
 	}
 	for range 2 {
 		if err := sys.Ready(t.Context()); err != nil {

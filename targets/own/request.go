@@ -1,7 +1,6 @@
 package own
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -31,12 +30,7 @@ import (
 // replaced by the arguments of an operation.
 type request struct {
 	method, path, body string
-	// field is the path of the answer's value in a JSON body, like data.value.
-	// The path is empty if the whole body is the value.
-	field []string
-	// The field `mayLack` is true if a missing path or an empty text means that there
-	// is no value.
-	mayLack bool
+	selector
 	answers bool
 	// The field `keyed` is true if the operation reads or writes one key, and
 	// the key may be missing.
@@ -50,16 +44,44 @@ type request struct {
 	// an error. The fields `list` and `conditional` have the same meaning as in
 	// the type `verb`.
 	changes, list, conditional bool
+	// want is what the answer must be like, for requests that are no operations.
+	want *condition
+	// before has the earlier steps of the operation, and needs the placeholders
+	// that must have a value.
+	before []step
+	needs  []string
 }
 
 var (
-	requestForm = regexp.MustCompile(`^(?s)([A-Z]+)\s+(/\S*)(?:\s+(.*?))?(?:\s*->\s*([\w.-]*)(\??))?$`)
-	// A wrong field after the arrow would otherwise look like a part of the body.
-	wrongField  = regexp.MustCompile(`->\s*\S*$`)
-	placeholder = regexp.MustCompile(`\{([a-z_-]+)\}`)
+	requestForm = regexp.MustCompile(`^(?s)([A-Z]+)\s+(/\S*)(?:\s+(.*))?$`)
+	// arrow matches the end of a request that says what to do with the answer. A wrong
+	// field after it would otherwise look like a part of the body.
+	arrow = regexp.MustCompile(`(?s)^(.*?)\s*->\s*(\S*)$`)
+	// In SQL, an arrow is also an operator. But no equal sign follows that one.
+	wantedValue = regexp.MustCompile(`(?s)^(.*?)\s+->\s*(!?=\S+)$`)
 )
 
-func (r *reader) request(f yamlnode.Field, v verb) *request {
+// question reads a request that is no operation. Its answer can have a condition.
+func (r *reader) question(f yamlnode.Field, v verb) *request {
+	form := arrow
+	if r.s.inStatements() {
+		form = wantedValue
+	}
+	m := form.FindStringSubmatch(strings.TrimSpace(f.Node.Value))
+	if m == nil || v.answers != "" && !strings.ContainsAny(m[2], "!=") {
+		return r.request(f, v, nil)
+	}
+	want, ok := parseCondition(m[2])
+	if !ok {
+		r.Errorf(f, "want a condition after the arrow, like \"-> state=leader\", got %q", m[2])
+	}
+	q := &request{answers: true, want: &want}
+	r.readRequest(f, m[1], q, nil)
+	return q
+}
+
+// request reads a request that can use the placeholders in `known`.
+func (r *reader) request(f yamlnode.Field, v verb, known []string) *request {
 	text := r.Text(f)
 	if text == "" {
 		return nil
@@ -69,30 +91,64 @@ func (r *reader) request(f yamlnode.Field, v verb) *request {
 		operation: len(v.args) > 0 || v.answers != "",
 		list:      v.list, conditional: v.conditional, changes: len(v.args) > 0 && !v.conditional,
 	}
-	if r.s.inStatements() {
+	if m := arrow.FindStringSubmatch(strings.TrimSpace(text)); m != nil && !r.s.inStatements() {
+		var ok bool
+		if q.selector, ok = parseSelector(m[2]); !ok {
+			r.Errorf(f, "want the field of the answer after the arrow, like \"-> data.value\", \"-> 0.value\" for the first item of a list, or \"-> rows[].id\" for all items, got %q", "-> "+m[2])
+		} else if len(q.field) > 0 && !q.answers {
+			r.Errorf(f, "this operation returns nothing, so \"-> %s\" has no meaning", m[2])
+		}
+		text = m[1]
+	}
+	if !r.readRequest(f, text, q, known) {
+		return nil
+	}
+	return q
+}
+
+// readRequest reads what a request sends.
+func (r *reader) readRequest(f yamlnode.Field, text string, q *request, known []string) bool {
+	switch {
+	case r.s.inStatements():
 		q.body = text
 		var err error
 		if q.command, err = splitCommand(text); err != nil && strings.HasPrefix(r.s.scheme, "redis") {
 			r.Errorf(f, "%v", err)
 		}
-	} else if !r.readHTTPRequest(f, text, q) {
-		return nil
+	case r.s.scheme == "mongodb":
+		if !r.readMongoCommand(f, text, q) {
+			return false
+		}
+	case !r.readHTTPRequest(f, text, q):
+		return false
 	}
-	known := append(slices.Clone(v.args), runNumber)
+	q.needs = r.checkPlaceholders(f, q.path+q.body, known)
+	return true
+}
+
+// placeholders adds those that every request can use.
+func (r *reader) placeholders(known []string) []string {
+	known = append(slices.Clone(known), runNumber)
 	for _, l := range r.s.levels {
 		known = append(known, l.Name)
 	}
-	for _, p := range placeholder.FindAllStringSubmatch(q.path+q.body, -1) {
-		if !slices.Contains(known, p[1]) {
-			r.Errorf(f, "unknown placeholder %s%s; there are: {%s}", p[0], suggest.Hint(p[1], known), strings.Join(known, "}, {"))
+	return known
+}
+
+// checkPlaceholders returns those of `own` that a text needs.
+func (r *reader) checkPlaceholders(f yamlnode.Field, text string, own []string) (needs []string) {
+	known := r.placeholders(own)
+	for _, p := range placeholder.FindAllStringSubmatch(text, -1) {
+		switch {
+		case !slices.Contains(known, p[2]):
+			r.Errorf(f, "unknown placeholder %s%s; there are: {%s}", p[0], suggest.Hint(p[2], known), strings.Join(known, "}, {"))
+		case !slices.Contains([]string{"", "base64", "raw"}, p[3]):
+			r.Errorf(f, "unknown form in %s; want {%s|base64}, or {%[2]s|raw} for a text without quotes", p[0], p[2])
+		case p[1] == "" && slices.Contains(own, p[2]):
+			needs = append(needs, p[2])
 		}
 	}
-	for _, a := range v.args {
-		if !strings.Contains(q.path+q.body, "{"+a+"}") && a != "lease" && a != "owner" {
-			r.Errorf(f, "the request does not use {%s}, so it would do the same for every %s", a, a)
-		}
-	}
-	return q
+	return needs
 }
 
 // readHTTPRequest reads the parts of a request for HTTP or gRPC.
@@ -111,32 +167,13 @@ func (r *reader) readHTTPRequest(f yamlnode.Field, text string, q *request) bool
 		return false
 	}
 	q.method, q.path, q.body = m[1], m[2], m[3]
-	if q.mayLack = m[5] != ""; m[4] != "" {
-		q.field = strings.Split(m[4], ".")
-	} else if q.mayLack {
-		// the whole answer is the value
-	} else if wrong := wrongField.FindString(text); wrong != "" {
-		r.Errorf(f, "want the field of the answer after the arrow, like \"-> data.value\", or \"-> 0.value\" for the first item of a list, got %q", wrong)
-	}
-	if m[4] != "" && !q.answers {
-		r.Errorf(f, "this operation returns nothing, so \"-> %s\" has no meaning", m[4])
-	}
 	return true
 }
-
-// runNumber is a placeholder that every request can use. If the system was
-// already running before the run, the value is a number that no other run has.
-const runNumber = "run"
-
-// The type `arguments` maps the names of placeholders to JSON values.
-type arguments map[string]any
 
 // fillPlaceholders replaces the placeholders by arguments and returns the request. In the path,
 // texts are written without quotes. In the body, all values are written as JSON.
 func (q *request) fillPlaceholders(ctx context.Context, host string, headers map[string]string, args arguments) (*http.Request, error) {
-	path := placeholder.ReplaceAllStringFunc(q.path, func(p string) string {
-		return url.PathEscape(plainText(args[p[1:len(p)-1]]))
-	})
+	path := args.fillPath(q.path)
 	body := q.message(args)
 	req, err := http.NewRequestWithContext(ctx, q.method, "http://"+host+path, strings.NewReader(body))
 	if err != nil {
@@ -155,20 +192,7 @@ func (q *request) fillPlaceholders(ctx context.Context, host string, headers map
 }
 
 // message returns the body with JSON in place of its placeholders.
-func (q *request) message(args arguments) string {
-	return placeholder.ReplaceAllStringFunc(q.body, func(p string) string {
-		b, _ := json.Marshal(args[p[1:len(p)-1]])
-		return string(b)
-	})
-}
-
-func plainText(v any) string {
-	if s, ok := v.(string); ok {
-		return s
-	}
-	b, _ := json.Marshal(v)
-	return string(b)
-}
+func (q *request) message(args arguments) string { return args.fill(q.body, jsonText) }
 
 // reply is the answer to an operation.
 type reply struct {
@@ -198,7 +222,7 @@ func (o operations) call(ctx context.Context, workload, verb string, args argume
 	}
 	all := maps.Clone(o.everywhere)
 	maps.Copy(all, args)
-	got, err := o.do(ctx, q, all)
+	got, err := o.perform(ctx, q, all)
 	if err != nil && (verb == "read" || verb == "load") && ctx.Err() == nil && !o.Closed() {
 		err = failedRead{err}
 	}
@@ -217,43 +241,7 @@ func (q *request) value(body []byte) (json.RawMessage, error) {
 	if !q.answers {
 		return nil, nil
 	}
-	v := json.RawMessage(bytes.TrimSpace(body))
-	if len(v) == 0 && q.mayLack {
-		return nil, nil
-	}
-	if !json.Valid(v) && len(q.field) == 0 {
-		return json.Marshal(string(v)) // plain text
-	}
-	for i, name := range q.field {
-		if index, err := strconv.Atoi(name); err == nil && bytes.HasPrefix(v, []byte("[")) {
-			var list []json.RawMessage
-			if err := json.Unmarshal(v, &list); err != nil {
-				return nil, err
-			}
-			if len(list) == 0 {
-				return nil, nil
-			}
-			if index >= len(list) {
-				return nil, fmt.Errorf("the list %s in the answer has no item %s", shorten(v), strings.Join(q.field[:i+1], "."))
-			}
-			v = list[index]
-			continue
-		}
-		var object map[string]json.RawMessage
-		if err := json.Unmarshal(v, &object); err != nil {
-			return nil, fmt.Errorf("find %s in the answer %s: %w", strings.Join(q.field, "."), shorten(body), err)
-		}
-		var found bool
-		if v, found = object[name]; !found && q.mayLack {
-			return nil, nil
-		} else if !found {
-			return nil, fmt.Errorf("the answer %s has no field %s", shorten(body), strings.Join(q.field[:i+1], "."))
-		}
-	}
-	if string(v) == "null" || string(v) == `""` && q.mayLack {
-		return nil, nil
-	}
-	return v, nil
+	return q.pick(body)
 }
 
 // readNumber reads a whole number, which may be written as a text. ok is false
@@ -279,17 +267,20 @@ func readNumber(v json.RawMessage) (n int, ok bool, err error) {
 
 // splitURL returns the address in the URL of an endpoint, as host and port.
 func splitURL(text string) (u *url.URL, addr string, err error) {
-	usual := map[string]string{"http": "80", "https": "443", "grpc": "80", "grpcs": "443", "postgres": "5432", "mysql": "3306", "redis": "6379", "rediss": "6379"}
+	usual := map[string]string{"http": "80", "https": "443", "grpc": "80", "grpcs": "443", "postgres": "5432", "mysql": "3306", "redis": "6379", "rediss": "6379", "mongodb": "27017"}
 	u, err = url.Parse(text)
 	if err != nil || u.Hostname() == "" || usual[u.Scheme] == "" {
-		return nil, "", errors.New("want a URL like http://127.0.0.1:8080, or one with https, grpc, grpcs, postgres, mysql, redis or rediss")
+		return nil, "", errors.New("want a URL like http://127.0.0.1:8080, or one with https, grpc, grpcs, postgres, mysql, mongodb, redis or rediss")
 	}
 	port := cmp.Or(u.Port(), usual[u.Scheme])
 	return u, net.JoinHostPort(u.Hostname(), port), nil
 }
 
-// webTLS returns how connections to a URL of HTTP or gRPC are encrypted.
+// webTLS returns how connections to a URL of HTTP, gRPC or MongoDB are encrypted.
 func webTLS(u *url.URL) (*tls.Config, error) {
+	if u.Scheme == "mongodb" {
+		return deploy.Form{Schemes: map[string]bool{"mongodb": false}}.TLS(u)
+	}
 	return deploy.Form{Schemes: map[string]bool{"http": false, "https": true, "grpc": false, "grpcs": true}}.TLS(u)
 }
 
@@ -305,7 +296,7 @@ func checkParts(u *url.URL) error {
 		_, err := webTLS(u)
 		return err
 	}
-	secure := map[string]func(*url.URL) (*tls.Config, error){"postgres": postgres.TLS, "mysql": mysql.TLS, "redis": redis.TLS, "rediss": redis.TLS}
+	secure := map[string]func(*url.URL) (*tls.Config, error){"postgres": postgres.TLS, "mysql": mysql.TLS, "redis": redis.TLS, "rediss": redis.TLS, "mongodb": webTLS}
 	_, err := secure[u.Scheme](u)
 	return err
 }

@@ -37,7 +37,9 @@ func connectStatements(ctx context.Context, conn net.Conn, u *url.URL) (requeste
 }
 
 // inStatements returns true if the requests are statements of SQL or commands of Redis.
-func (s *system) inStatements() bool { return s.scheme != "" && s.scheme != "grpc" }
+func (s *system) inStatements() bool {
+	return !slices.Contains([]string{"", "grpc", "mongodb"}, s.scheme)
+}
 
 // singleStatements lists the workloads whose operations are single statements or commands.
 func singleStatements() []string { return []string{"register", "set", "counter", "bank", "ids"} }
@@ -48,7 +50,7 @@ func (r *reader) readURL(f yamlnode.Field) string {
 	r.checkVariables(f, text, []string{"address"})
 	u, _, err := splitURL(variables{"address": "node:1"}.replace(text))
 	if err != nil || u.Host != "node:1" || isHTTP(u.Scheme) {
-		r.Errorf(f, "want a URL like postgres://user:password@${address}/database, mysql://..., redis://${address} or grpc://${address}")
+		r.Errorf(f, "want a URL like postgres://user:password@${address}/database, mysql://..., redis://${address}, mongodb://${address}/database or grpc://${address}")
 	} else if err := checkParts(u); err != nil {
 		r.Errorf(f, "%v", err)
 	}
@@ -68,8 +70,7 @@ func (c sqlConn) Close() error { return c.statements.Close() }
 func (c sqlConn) Closed() bool { return c.statements.Closed() }
 
 func (c sqlConn) do(ctx context.Context, q *request, args arguments) (reply, error) {
-	column, changed, err := c.statements.Do(ctx, placeholder.ReplaceAllStringFunc(q.body, func(p string) string {
-		v := args[p[1:len(p)-1]]
+	column, changed, err := c.statements.Do(ctx, args.fill(q.body, func(v any) string {
 		if s, ok := v.(string); ok {
 			return "'" + strings.ReplaceAll(s, "'", "''") + "'"
 		}
@@ -114,7 +115,7 @@ type redisConn struct{ *redis.Commands }
 func (c redisConn) do(ctx context.Context, q *request, args arguments) (reply, error) {
 	words := slices.Clone(q.command)
 	for i := range words {
-		words[i] = placeholder.ReplaceAllStringFunc(words[i], func(p string) string { return plainText(args[p[1:len(p)-1]]) })
+		words[i] = args.fill(words[i], plainText)
 	}
 	values, done, err := c.Do(ctx, words)
 	switch {

@@ -18,7 +18,10 @@ import (
 	"github.com/capstan-dev/capstan/workloads/txn"
 )
 
-var errNotOffered = history.ErrNotOffered
+var (
+	errNotOffered = history.ErrNotOffered
+	errRefused    = targets.NotApplied(errors.New("the system refused the operation"))
+)
 
 // The type `caller` performs the operations that a file describes. The
 // parameters workload and verb name the operation. Errors have the same meaning
@@ -68,7 +71,7 @@ func (r registers) CAS(ctx context.Context, key, old, new int) (register.Swap, e
 // operations that have no condition.
 func mustHold(got reply, err error) error {
 	if err == nil && got.unmet {
-		return targets.NotApplied(fmt.Errorf("the system refused the operation"))
+		return errRefused
 	}
 	return err
 }

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capstan-dev/capstan/checker/isolation"
 	"github.com/capstan-dev/capstan/internal/suggest"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/plan/yamlnode"
@@ -21,11 +20,17 @@ import (
 // system is the content of a file in which a user describes a system.
 type system struct {
 	path string
+	// name is the path, except for the systems of the library.
+	name, doc string
+
+	root     yamlnode.Field
+	variants []variant
 
 	// The field `image` is the name of the containers' image. If this image
 	// must be built first, the field `build` is the folder with its Dockerfile
 	// instead.
 	image, build string
+	conda        condaPackage
 	files        map[string]string // for each path in the container, the path on this machine
 	missing      error             // why some of these files cannot be used
 	secrets      []string          // the names of the secrets that the file uses
@@ -69,9 +74,9 @@ type system struct {
 }
 
 // ReadFile reads the description of a system. The error lists all mistakes, each with
-// its line.
+// its line. A path like "library:mongodb" names a system that comes with capstan.
 func ReadFile(path string) (*Target, error) {
-	text, err := os.ReadFile(path)
+	text, name, err := readText(path)
 	if err != nil {
 		return nil, err
 	}
@@ -82,13 +87,21 @@ func ReadFile(path string) (*Target, error) {
 	if root.Node == nil {
 		return nil, &yamlnode.Error{File: path, Line: 1, Col: 1, Msg: "the file is empty; want a description of a system"}
 	}
-	s := &system{path: path, nodes: 1, requests: map[string]map[string]*request{}, answers: meanings{errors: usualErrors()}}
-	r := &reader{Reader: yamlnode.Reader{File: path}, s: s}
-	r.readSystem(root)
-	if err := errors.Join(r.Errs...); err != nil {
+	s, err := readSystem(path, root)
+	if err == nil {
+		s.name, err = name, s.checkVariants()
+	}
+	if err != nil {
 		return nil, err
 	}
 	return &Target{s}, nil
+}
+
+func readSystem(path string, root yamlnode.Field) (*system, error) {
+	s := &system{path: path, root: root, nodes: 1, requests: map[string]map[string]*request{}, answers: meanings{errors: usualErrors()}}
+	r := &reader{Reader: yamlnode.Reader{File: path}, s: s}
+	r.readSystem(root)
+	return s, errors.Join(r.Errs...)
 }
 
 // reader reads the fields of a file into a system.
@@ -109,18 +122,22 @@ func (r *reader) readSystem(root yamlnode.Field) {
 		"nodes":     func(f yamlnode.Field) { s.nodes = r.Integer(f, 1, 100) },
 		"port":      func(f yamlnode.Field) { s.port = r.Integer(f, 1, 65535) },
 		"memory":    func(f yamlnode.Field) { s.memory = r.size(f) },
-		"ready":     func(f yamlnode.Field) { s.ready = r.request(f, verb{}) },
+		"ready":     func(f yamlnode.Field) { s.ready = r.question(f, verb{}) },
 		"logs":      func(f yamlnode.Field) { s.logs = r.Texts(f) },
 		"setup":     func(f yamlnode.Field) { s.setup = r.requestList(f) },
 		"cleanup":   func(f yamlnode.Field) { s.cleanup = r.requestList(f) },
-		"leader":    func(f yamlnode.Field) { s.leader = r.request(f, verb{answers: "the name of a node"}) },
+		"leader":    func(f yamlnode.Field) { s.leader = r.question(f, verb{answers: "the name of a node"}) },
 		"claim":     func(f yamlnode.Field) { s.claimed = r.claims(f) },
-		"fail":      func(f yamlnode.Field) { s.answers.fail = r.conditions(f) },
-		"unmet":     func(f yamlnode.Field) { s.answers.unmet = r.conditions(f) },
-		"error":     func(f yamlnode.Field) { s.answers.errors = r.conditions(f) },
+		"promises":  func(f yamlnode.Field) { s.claimed = r.promises(f) },
+		"about":     func(f yamlnode.Field) { s.doc = r.Text(f) },
+		"conda":     func(f yamlnode.Field) { s.conda = r.condaPackage(f) },
+		"ok":        func(f yamlnode.Field) { s.answers.ok = r.conditions(f, 200, 299) },
+		"fail":      func(f yamlnode.Field) { s.answers.fail = r.conditions(f, 300, 599) },
+		"unmet":     func(f yamlnode.Field) { s.answers.unmet = r.conditions(f, 300, 599) },
+		"error":     func(f yamlnode.Field) { s.answers.errors = r.conditions(f, 300, 599) },
 		"headers":   func(f yamlnode.Field) { s.headers = r.readHeaders(f) },
 		"client":    func(f yamlnode.Field) { s.client = r.readCommand(f, []string{"name", "address"}) },
-		"workloads": func(f yamlnode.Field) { s.workloads = r.workloadList(f) },
+		"workloads": func(f yamlnode.Field) { s.workloads = r.choices(f, "workload", workloadNames()) },
 	}
 	// Requests may use levels, and services depend on the Compose file. So read
 	// the levels and the Compose file before all other fields.
@@ -149,6 +166,7 @@ func (r *reader) readSystem(root yamlnode.Field) {
 	for name, verbs := range verbsOf() {
 		fields[name] = func(f yamlnode.Field) { r.workload(f, name, verbs) }
 	}
+	fields["variants"] = func(f yamlnode.Field) { s.variants = r.readVariants(f, early) }
 	r.Fields(root, fields)
 	if len(r.Errs) == 0 {
 		r.check(root)
@@ -166,12 +184,14 @@ func (r *reader) checkUseless(given map[string]*yamlnode.Field) {
 		with   string
 		fields []string
 	}{
-		{s.image+s.build != "", "image or build", []string{"files", "command", "env", "data", "nodes", "memory"}},
+		{s.hasImage(), "image or build", []string{"files", "command", "env", "data", "nodes", "memory"}},
 		{len(s.endpoints) == 0, "image, build or compose", []string{"port", "url", "logs"}},
+		{s.scheme != "mongodb", "requests over HTTP or gRPC", []string{"headers"}},
+		{given["promises"] == nil, "a file that has no field promises; keep only one of the two", []string{"claim"}},
 		{s.project != nil, "compose", []string{"services"}},
 		{s.project != nil || len(s.endpoints) > 0, "compose or endpoints, because capstan removes the containers that it starts", []string{"cleanup"}},
 		{len(s.client) > 0, "client", []string{"workloads"}},
-		{len(s.client) == 0 && !s.inStatements(), "requests over HTTP or gRPC", []string{"fail", "unmet", "error", "headers"}},
+		{len(s.client) == 0 && !s.inStatements(), "requests over HTTP or gRPC, or for MongoDB", []string{"ok", "fail", "unmet", "error", "headers"}},
 	} {
 		for _, name := range rule.fields {
 			if f := given[name]; f != nil && !rule.fits {
@@ -185,7 +205,7 @@ func (r *reader) checkUseless(given map[string]*yamlnode.Field) {
 func (r *reader) check(root yamlnode.Field) {
 	s := r.s
 	where := 0
-	for _, given := range []bool{s.image != "", s.build != "", s.project != nil, len(s.endpoints) > 0} {
+	for _, given := range []bool{s.image+s.conda.name != "", s.build != "", s.project != nil, len(s.endpoints) > 0} {
 		if given {
 			where++
 		}
@@ -218,7 +238,7 @@ func (r *reader) workload(f yamlnode.Field, name string, verbs map[string]verb) 
 	requests := map[string]*request{}
 	fields := map[string]func(yamlnode.Field){}
 	for v, what := range verbs {
-		fields[v] = func(f yamlnode.Field) { requests[v] = r.request(f, what) }
+		fields[v] = func(f yamlnode.Field) { requests[v] = r.operation(f, what) }
 	}
 	r.Fields(f, fields)
 	for v, what := range verbs {
@@ -231,59 +251,14 @@ func (r *reader) workload(f yamlnode.Field, name string, verbs map[string]verb) 
 
 func (r *reader) requestList(f yamlnode.Field) (all []*request) {
 	for _, item := range r.Items(f) {
-		all = append(all, r.request(item, verb{}))
+		all = append(all, r.question(item, verb{}))
 	}
 	return all
-}
-
-// claims reads the promise of the system: one model, or a model for each value
-// of a level.
-func (r *reader) claims(f yamlnode.Field) (all []claim) {
-	if !f.IsMapping() {
-		return []claim{{model: r.model(f)}}
-	}
-	var settings []string
-	for _, l := range r.s.levels {
-		for _, v := range l.Values {
-			settings = append(settings, l.Name+"="+v)
-		}
-	}
-	r.Each(f, func(setting string, name, model yamlnode.Field) {
-		if !slices.Contains(settings, setting) {
-			r.Errorf(name, "%q is no value of a level%s; want LEVEL=VALUE with one of the field levels: %s", setting, suggest.Hint(setting, settings), strings.Join(settings, ", "))
-		}
-		level, value, _ := strings.Cut(setting, "=")
-		all = append(all, claim{level, value, r.model(model)})
-	})
-	return all
-}
-
-func (r *reader) model(f yamlnode.Field) string {
-	c, models := r.Text(f), targets.OperationModels()
-	for _, m := range isolation.Models() { // some models are in both lists
-		if !slices.Contains(models, strings.ToLower(m)) {
-			models = append(models, m)
-		}
-	}
-	if c != "" && !slices.Contains(models, c) {
-		r.Errorf(f, "unknown consistency model %q%s; there are: %s", c, suggest.Hint(c, models), strings.Join(models, ", "))
-	}
-	return c
-}
-
-func (r *reader) workloadList(f yamlnode.Field) []string {
-	names := workloadNames()
-	for _, item := range r.Items(f) {
-		if w := r.Text(item); w != "" && !slices.Contains(names, w) {
-			r.Errorf(item, "unknown workload %q%s; there are: %s", w, suggest.Hint(w, names), strings.Join(names, ", "))
-		}
-	}
-	return r.Texts(f)
 }
 
 func (r *reader) readLevels(f yamlnode.Field) (levels []targets.Level) {
 	r.Each(f, func(name string, _, values yamlnode.Field) {
-		levels = append(levels, targets.Level{Name: name, Doc: "of " + r.File, Values: r.Texts(values)})
+		levels = append(levels, targets.Level{Name: name, Doc: "of " + strings.TrimPrefix(r.File, "library:"), Values: r.Texts(values)})
 	})
 	return levels
 }

@@ -1,0 +1,25 @@
+about: the key-value store of three Consul servers
+image: hashicorp/consul:1.21
+conda: consul=1.7.3
+command: consul agent -server -bootstrap-expect 3 -node ${name} -client 0.0.0.0 -data-dir /consul/data -retry-join n1 -retry-join n2 -retry-join n3 -retry-interval 1s -hcl performance{raft_multiplier=2} -hcl disable_update_check=true
+data: /consul/data
+nodes: 3
+port: 8500
+ready: GET /v1/operator/autopilot/health -> Healthy=true
+leader: GET /v1/agent/self -> Stats.consul.leader=true
+levels: {read: [consistent, default, stale]}
+promises:
+  - {when: {read: consistent}, model: linearizable, source: 'Consul documentation, "Consistency Modes"', condition: The leader asks a quorum whether it still leads before it answers a read.}
+  - {source: 'Consul documentation, "Consistency Modes"', condition: A former leader may answer a default read with old data. Any server may answer a stale read.}
+register:
+  read: GET /v1/kv/kv/{key}?{read} -> 0.Value|base64
+  write: PUT /v1/kv/kv/{key} {value}
+  cas:
+    - GET /v1/kv/kv/{key}?{read} -> index=0.ModifyIndex now=0.Value|base64
+    - '{now} = {old}'
+    - PUT /v1/kv/kv/{key}?cas={index} {new}
+set:
+  add: PUT /v1/kv/set/{element} {element}
+  read: GET /v1/kv/set/?recurse&{read} -> [].Value|base64
+ok: =true
+unmet: =false

@@ -1,0 +1,31 @@
+about: a replica set of MongoDB
+image: mongo:8.0
+conda: mongodb=8.0
+command: mongod --replSet rs --bind_ip_all --dbpath /data/db --wiredTigerCacheSizeGB 0.25
+data: /data/db
+nodes: 3
+port: 27017
+memory: 1GiB
+url: mongodb://${address}/app
+ready: '{"hello": 1}'
+setup:
+  - '{"replSetInitiate": {"_id": "rs", "settings": {"electionTimeoutMillis": 3000}, "members": [{"_id": 1, "host": "n1"}, {"_id": 2, "host": "n2"}, {"_id": 3, "host": "n3"}]}}'
+  - '{"update": "kv", "updates": [{"q": {"_id": "ready"}, "u": {}, "upsert": true}], "writeConcern": {"w": 3}}'
+leader: '{"hello": 1} -> isWritablePrimary=true'
+levels: {write: [majority, "1"], read: [linearizable, majority, local]}
+promises:
+  - {when: {write: majority, read: linearizable, workload: register}, model: linearizable, source: 'MongoDB manual, "Read Concern linearizable"', condition: This holds only for reads of a single document.}
+  - {when: {write: majority}, model: durable, source: 'MongoDB manual, "Rollbacks During Replica Set Failover"', condition: A write that a majority has acknowledged is not rolled back.}
+  - {source: 'MongoDB manual, "Rollbacks During Replica Set Failover"', condition: A failover may roll back writes that only the primary has acknowledged.}
+register:
+  read: '{"find": "kv", "filter": {"_id": {key}}, "readConcern": {"level": {read}}, "$readPreference": {"mode": "nearest"}} -> cursor.firstBatch.0.v'
+  write: '{"update": "kv", "updates": [{"q": {"_id": {key}}, "u": {"v": {value}}, "upsert": true}], "writeConcern": {"w": {write}}}'
+  cas: # an update that matches nothing is no linearizable read
+    - '{"find": "kv", "filter": {"_id": {key}}, "readConcern": {"level": {read}}} -> now=cursor.firstBatch.0.v'
+    - '{now} = {old}'
+    - '{"update": "kv", "updates": [{"q": {"_id": {key}, "v": {old}}, "u": {"v": {new}}}], "writeConcern": {"w": {write}}}'
+set:
+  add: '{"insert": "elements", "documents": [{"v": {element}}], "writeConcern": {"w": {write}}}'
+  read: '{"find": "elements", "projection": {"_id": 0}, "readConcern": {"level": {read}}, "$readPreference": {"mode": "nearest"}} -> cursor.firstBatch[].v'
+unmet: [n=0, codeName=AlreadyInitialized]
+fail: [code=10107, code=13435, code=13436] # the node is not the primary
