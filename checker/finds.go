@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // Finds collects the anomalies that a checker finds. Finds counts all anomalies
@@ -55,12 +56,7 @@ func (f *Finds) Result(reason string, data any) (Result, error) {
 
 // DescribeProcess returns text that names the process of an event, and its node
 // if it has one.
-func DescribeProcess(e *history.Event) string {
-	if e.Node == "" {
-		return fmt.Sprintf("process %d", e.Process)
-	}
-	return fmt.Sprintf("process %d on %s", e.Process, e.Node)
-}
+func DescribeProcess(e *history.Event) string { return words.Process(e.Process, e.Node) }
 
 // FormatTime returns a time in seconds, like "2.000 s".
-func FormatTime(d time.Duration) string { return fmt.Sprintf("%.3f s", d.Seconds()) }
+func FormatTime(d time.Duration) string { return words.Time(d) }

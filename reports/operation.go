@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // operation is a call of a client, with everything that reports show.
@@ -100,7 +101,7 @@ func (o *operation) Label() string { return cutText(string(o.appendLabel(nil)), 
 // Who returns the client and its node, like `process 3 on n2`.
 func (o *operation) Who() string {
 	e := o.firstEvent()
-	who := fmt.Sprintf("process %d", e.Process)
+	who := words.Process(e.Process, "")
 	if o.client != "" {
 		who = "client " + showControls(o.client)
 	}
@@ -167,7 +168,7 @@ func isControl(r rune) bool {
 }
 
 // formatSeconds formats a time in seconds with three decimals.
-func formatSeconds(d time.Duration) string { return fmt.Sprintf("%.3f s", d.Seconds()) }
+func formatSeconds(d time.Duration) string { return words.Time(d) }
 
 // formatSecondsWithin formats a time with enough digits to distinguish times
 // within a short span.
@@ -176,7 +177,7 @@ func formatSecondsWithin(t, span time.Duration) string {
 	for ; digits < 9 && span < 50*time.Millisecond; span *= 10 {
 		digits++
 	}
-	return fmt.Sprintf("%.*f s", digits, t.Seconds())
+	return words.PreciseTime(t, digits)
 }
 
 // formatDuration formats a duration with three digits.

@@ -208,4 +208,3 @@ func (t *trace) verifyOrder(order []int32, keys int) error {
 	}
 	return nil
 }
-

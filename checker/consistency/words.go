@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 var placeholder = regexp.MustCompile(`\{\.?-?\d+\}`)
@@ -42,7 +44,7 @@ func (in *Input) renderWitness(t *trace, v violation) string {
 
 // opName returns a description like "process 4's read of 17".
 func (in *Input) opName(t *trace, i int32) string {
-	return fmt.Sprintf("process %d's %s", t.ops[i].Process, in.describeOp(t, i))
+	return words.Process(int(t.ops[i].Process), "") + "'s " + in.describeOp(t, i)
 }
 
 // describeOp returns a description like "read of 17".
@@ -67,7 +69,7 @@ func (in *Input) describeOp(t *trace, i int32) string {
 func (in *Input) whereAndWhen(t *trace, i int32) string {
 	o := &t.ops[i]
 	e := &in.h.Events[in.Calls[o.Note][0]]
-	at := fmt.Sprintf("%.3f s", e.Time.Seconds())
+	at := words.Time(e.Time)
 	if in.timeless {
 		at = fmt.Sprintf("event %d", e.Index)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/phase"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // shownOp is an operation of a witness, in the form in which it is displayed.
@@ -55,7 +56,7 @@ func newDescriber(timeless bool, ops []shownOp) describer {
 }
 
 func (t describer) seconds(d time.Duration) string {
-	return fmt.Sprintf("%.*f s", t.digits, d.Seconds())
+	return words.PreciseTime(d, t.digits)
 }
 
 // describeCall returns text like "write 17".
@@ -82,10 +83,7 @@ func shortenValue(v string) string {
 // describeCaller returns text like "write 17 (process 3 on n1)".
 func describeCaller(o *shownOp) string {
 	e := o.pair.Invoke
-	if e.Node == "" {
-		return fmt.Sprintf("%s (process %d)", describeCall(o), e.Process)
-	}
-	return fmt.Sprintf("%s (process %d on %s)", describeCall(o), e.Process, e.Node)
+	return describeCall(o) + " (" + words.Process(e.Process, e.Node) + ")"
 }
 
 // describeAnswer returns text like "dequeue (process 3 on n1) → 5".

@@ -66,10 +66,11 @@
 //
 // # Sets
 //
-// Sets have the operations add and read. A read returns the whole set.
+// Sets have the operations add and read. A read returns the whole set. Final reads
+// and lost elements are those of the check of the workload set.
 //
 //   - Lost: the final state is known, the element was acknowledged, and no
-//     final read returned it.
+//     final read returned it, nor a read that ended after the last one began.
 //   - Possibly lost: the element was acknowledged, and only some of the final
 //     reads returned it. An element is also possibly lost if no final read
 //     returned it, but a final read is missing for some node.
@@ -96,6 +97,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker/phase"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/settled"
 )
 
 // Options holds facts about the history that the history itself does not
@@ -289,15 +291,16 @@ func objectOf(h *history.History) string {
 // meter collects the figures of all keys.
 type meter struct {
 	*history.Table
-	ctx           context.Context
-	o             Options
-	timeline      *phase.Timeline
-	nodes         []string // sorted; only "" if the history does not name nodes
-	readableNodes int      // number of nodes that could be read at the end
-	number        map[string]int32
-	healed        time.Duration // when the last fault was healed
-	places        []Group       // by place, which is a phase and a node, see placeOf
-	r             Report
+	ctx      context.Context
+	o        Options
+	timeline *phase.Timeline
+	nodes    []string // sorted; only "" if the history does not name nodes
+	readable []string // the nodes that could be read at the end
+	number   map[string]int32
+	healed   time.Duration  // when the last fault was healed
+	settled  settled.Moment // for sets: when the last heal was complete
+	places   []Group        // by place, which is a phase and a node, see placeOf
+	r        Report
 }
 
 const (
@@ -325,7 +328,7 @@ func newMeter(ctx context.Context, t *history.Table, h *history.History, o Optio
 	for i, n := range m.nodes {
 		m.number[n] = int32(i)
 	}
-	m.readableNodes = len(history.Readable(h))
+	m.readable, m.settled = history.Readable(h), settled.Healed(h)
 	m.healed = -1
 	for _, w := range m.timeline.Windows {
 		m.healed = max(m.healed, w.End)
@@ -456,12 +459,3 @@ func (m *meter) report() Report {
 	})
 	return m.r
 }
-
-func describeProcess(e *history.Event) string {
-	if e.Node == "" {
-		return fmt.Sprintf("process %d", e.Process)
-	}
-	return fmt.Sprintf("process %d on %s", e.Process, e.Node)
-}
-
-func formatTime(d time.Duration) string { return fmt.Sprintf("%.3f s", d.Seconds()) }

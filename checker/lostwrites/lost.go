@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/capstan-dev/capstan/checker"
 )
 
 // findLost finds the acknowledged writes of a key that were lost.
@@ -84,7 +86,7 @@ func (m *meter) finalReads(k *registerHistory) []observation {
 }
 
 func (m *meter) finalStateKnown(k *registerHistory, finals []observation) bool {
-	if len(finals) == 0 || !m.withoutNodes() && len(finals) < m.readableNodes {
+	if len(finals) == 0 || !m.withoutNodes() && len(finals) < len(m.readable) {
 		return false
 	}
 	return !slices.ContainsFunc(finals, func(l observation) bool { return !k.versions[l.value].isSingle() })
@@ -234,7 +236,7 @@ func (m *meter) recordLoss(k *registerHistory, v *version, n int32, why func() (
 	text, ops := why()
 	m.addFinding(Finding{Kind: Lost, Key: m.Keys[k.key], Value: k.names.Text(n), At: v.ack,
 		Events: m.eventIndexes(k.key, append(ops, v.op)),
-		Text:   fmt.Sprintf("the %s of %s by %s was acknowledged at %s and is lost: %s", p.F(), k.names.Text(n), describeProcess(p.Invoke), formatTime(v.ack), text),
+		Text:   fmt.Sprintf("the %s of %s by %s was acknowledged at %s and is lost: %s", p.F(), k.names.Text(n), checker.DescribeProcess(p.Invoke), checker.FormatTime(v.ack), text),
 	}, v.place)
 }
 
@@ -250,7 +252,7 @@ func (m *meter) describeFinalReads(k *registerHistory, finals []observation) (st
 	for _, l := range finals[:min(len(finals), maxListed)] {
 		ops = append(ops, l.op, k.versions[l.value].op, k.firstWitness(l.value))
 		e := m.Pair(k.key, int(l.op)).Invoke
-		parts = append(parts, fmt.Sprintf("%s to %s at %s", k.names.Text(l.value), describeProcess(e), formatTime(l.end)))
+		parts = append(parts, fmt.Sprintf("%s to %s at %s", k.names.Text(l.value), checker.DescribeProcess(e), checker.FormatTime(l.end)))
 	}
 	return fmt.Sprintf("after the cluster had settled, every node still returned an older value: %s", strings.Join(parts, ", ")), ops
 }
@@ -260,7 +262,7 @@ func (m *meter) describeLineage(k *registerHistory, x link, final observation) (
 	e := m.Pair(k.key, int(v.op)).Invoke
 	ops := []int32{v.op, final.op, k.firstWitness(x.value), k.firstWitness(x.from), k.versions[x.from].op}
 	return fmt.Sprintf("the compare-and-set from %s to %s by %s, invoked at %s, replaced an older value; it led to %s, which the last reads returned",
-		k.names.Text(x.from), k.names.Text(x.value), describeProcess(e), formatTime(v.call), k.names.Text(final.value)), ops
+		k.names.Text(x.from), k.names.Text(x.value), checker.DescribeProcess(e), checker.FormatTime(v.call), k.names.Text(final.value)), ops
 }
 
 // firstWitness returns the operation that ended first, of those that wrote,

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/capstan-dev/capstan/checker"
 )
 
 // findReturned finds values that were returned again after they had been
@@ -177,9 +179,9 @@ func (m *meter) recordResurrected(k *registerHistory, n int32, certain bool, new
 		g.Resurrected++
 		m.recordFinding(k, n, Resurrected, []int32{v.op, k.firstWitness(n), k.versions[newer.value].op, newer.op, again.op}, func() string {
 			return fmt.Sprintf("%s was present by %s. Then %s, invoked at %s, replaced it. %s saw %s at %s, but after that, at %s, %s saw %s again",
-				k.names.Text(n), formatTime(v.visibleAt), m.describeWrite(k, newer.value), formatTime(k.versions[newer.value].call),
-				describeProcess(m.Pair(k.key, int(newer.op)).Invoke), k.names.Text(newer.value), formatTime(newer.end),
-				formatTime(again.begin), describeProcess(m.Pair(k.key, int(again.op)).Invoke), k.names.Text(n))
+				k.names.Text(n), checker.FormatTime(v.visibleAt), m.describeWrite(k, newer.value), checker.FormatTime(k.versions[newer.value].call),
+				checker.DescribeProcess(m.Pair(k.key, int(newer.op)).Invoke), k.names.Text(newer.value), checker.FormatTime(newer.end),
+				checker.FormatTime(again.begin), checker.DescribeProcess(m.Pair(k.key, int(again.op)).Invoke), k.names.Text(n))
 		})
 	}
 }
@@ -196,8 +198,8 @@ func (m *meter) recordDuplicated(k *registerHistory, n int32, certain bool, othe
 		g.Duplicated++
 		m.recordFinding(k, n, Duplicated, []int32{v.op, k.firstWitness(n), k.versions[other.value].op, other.op, again.op}, func() string {
 			return fmt.Sprintf("%s was written once, and was seen. Then, at %s, %s saw %s instead. After that, at %s, %s saw %s again",
-				k.names.Text(n), formatTime(other.end), describeProcess(m.Pair(k.key, int(other.op)).Invoke), k.names.Text(other.value),
-				formatTime(again.begin), describeProcess(m.Pair(k.key, int(again.op)).Invoke), k.names.Text(n))
+				k.names.Text(n), checker.FormatTime(other.end), checker.DescribeProcess(m.Pair(k.key, int(other.op)).Invoke), k.names.Text(other.value),
+				checker.FormatTime(again.begin), checker.DescribeProcess(m.Pair(k.key, int(again.op)).Invoke), k.names.Text(n))
 		})
 	}
 }
@@ -225,7 +227,7 @@ func (m *meter) describeWrite(k *registerHistory, n int32) string {
 		return "the initial value " + k.names.Text(n)
 	}
 	p := m.Pair(k.key, int(op))
-	return fmt.Sprintf("the %s of %s by %s", p.F(), k.names.Text(n), describeProcess(p.Invoke))
+	return fmt.Sprintf("the %s of %s by %s", p.F(), k.names.Text(n), checker.DescribeProcess(p.Invoke))
 }
 
 // recordFinding adds a finding, unless there are enough earlier ones.

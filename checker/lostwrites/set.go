@@ -9,8 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
+	"github.com/capstan-dev/capstan/internal/settled"
 )
 
 // element holds the known facts about one element of a set.
@@ -21,7 +23,8 @@ type element struct {
 	stamp            int32         // the last read in which it was counted
 	next             int32         // the element that followed it in the last read, or -1
 	text             json.RawMessage
-	in               int32 // number of final reads that returned the element
+	seen             settled.Moment // when the last read with the element returned
+	in               int32          // number of final reads that returned the element
 	place            int32
 	isResurrected    bool
 	maybeResurrected bool // possibly resurrected
@@ -42,13 +45,13 @@ type setHistory struct {
 	names    *jsonvalue.Names
 	elements []element
 	reads    []reading // sorted by end
-	quiet    time.Duration
+	quiet    settled.Moment
 }
 
 // measureSet measures one key. measureSet returns false if the reads did not
 // return lists, or if the time is up.
 func (m *meter) measureSet(key int) bool {
-	b := &setHistory{key: key, names: jsonvalue.NewNames(), quiet: m.healed, elements: make([]element, 0, m.Len(key)+1)}
+	b := &setHistory{key: key, names: jsonvalue.NewNames(), quiet: m.settled, elements: make([]element, 0, m.Len(key)+1)}
 	for i := range m.Len(key) {
 		p := m.Pair(key, i)
 		if p.F() == "add" {
@@ -107,16 +110,18 @@ func (b *setHistory) elementAfter(last int32, v json.RawMessage) int32 {
 	return n
 }
 
+func momentOf(e *history.Event) settled.Moment { return settled.Moment{At: e.Time, Index: e.Index} }
+
 func (m *meter) recordAdd(b *setHistory, op int32, p history.Pair) {
 	if p.Outcome() == history.Fail {
 		return
 	}
 	e := &b.elements[b.elementOf(m.Value(b.key, p.Invoke))]
-	b.quiet = max(b.quiet, p.Invoke.Time)
+	b.quiet = settled.Later(b.quiet, momentOf(p.Invoke))
 	done := never
 	if p.Outcome() == history.OK {
 		done = p.Complete.Time
-		b.quiet = max(b.quiet, done)
+		b.quiet = settled.Later(b.quiet, momentOf(p.Complete))
 	}
 	if e.op < 0 || done < e.ack {
 		e.op, e.ack, e.place = op, done, m.placeOf(p)
@@ -128,8 +133,10 @@ func (m *meter) recordAdd(b *setHistory, op int32, p history.Pair) {
 func (m *meter) indexMembers(b *setHistory) {
 	for i := range b.reads {
 		r := &b.reads[i]
+		returned := momentOf(m.Pair(b.key, int(r.op)).Complete)
 		for _, n := range r.has {
 			e := &b.elements[n]
+			e.seen = settled.Later(e.seen, returned)
 			if e.stamp == int32(i) {
 				m.recordDuplicatedElement(b, n, r)
 				continue
@@ -163,17 +170,23 @@ func (m *meter) recordDuplicatedElement(b *setHistory, n int32, r *reading) {
 	e.isDuplicated = true
 	m.groupAt(e.place).Duplicated++
 	m.recordElementFinding(b, n, Duplicated, []int32{r.op}, func() string {
-		return fmt.Sprintf("element %s is more than once in the read of %s at %s", b.names.Text(n), m.describeReader(b, r), formatTime(r.end))
+		return fmt.Sprintf("element %s is more than once in the read of %s at %s", b.names.Text(n), m.describeReader(b, r), checker.FormatTime(r.end))
 	})
 }
 
 // findLostElements finds acknowledged elements that are missing in some final
 // read.
 func (m *meter) findLostElements(b *setHistory) {
-	finals := m.finalReadings(b)
-	known := len(finals) > 0 && (m.withoutNodes() || len(finals) >= m.readableNodes)
-	for _, r := range finals {
-		for _, n := range r.has {
+	reads := make([]settled.Read, len(b.reads))
+	for i, r := range b.reads {
+		e := m.Pair(b.key, int(r.op)).Invoke
+		reads[i] = settled.Read{Node: e.Node, Process: e.Process, Begun: momentOf(e)}
+	}
+	end, last := settled.EndOf(reads, b.quiet, m.readable), settled.Moment{At: never}
+	var finals []*reading
+	for _, i := range end.Finals {
+		finals, last = append(finals, &b.reads[i]), reads[i].Begun
+		for _, n := range b.reads[i].has {
 			b.elements[n].in++
 		}
 	}
@@ -189,9 +202,9 @@ func (m *meter) findLostElements(b *setHistory) {
 		if e.read >= 0 {
 			g.Seen++
 		}
-		switch {
-		case len(finals) == 0 || int(e.in) == len(finals):
-		case known && e.in == 0:
+		switch end.FateOf(int(e.in), last.Before(e.seen)) {
+		case settled.Unknown, settled.Kept:
+		case settled.Lost:
 			g.Lost++
 			m.r.Lost = append(m.r.Lost, m.Pair(b.key, int(e.op)).Invoke.Index)
 			m.recordLostElement(b, int32(i), finals)
@@ -205,31 +218,10 @@ func (m *meter) findLostElements(b *setHistory) {
 	}
 	if acked {
 		m.r.Keys++
-		if !known {
+		if len(finals) == 0 || len(end.Unread) > 0 {
 			m.r.Unsettled++
 		}
 	}
-}
-
-// finalReadings returns the final read of each node. If the history does not
-// name nodes, finalReadings returns all reads after the key was quiet.
-func (m *meter) finalReadings(b *setHistory) []*reading {
-	var out []*reading
-	position := map[int32]int{}
-	for i := range b.reads {
-		r := &b.reads[i]
-		if r.begin <= b.quiet || !m.withoutNodes() && int(r.node) == len(m.nodes) {
-			continue
-		}
-		at, known := position[r.node]
-		if known && !m.withoutNodes() {
-			out[at] = r
-			continue
-		}
-		position[r.node] = len(out)
-		out = append(out, r)
-	}
-	return out
 }
 
 func (m *meter) recordLostElement(b *setHistory, n int32, finals []*reading) {
@@ -237,20 +229,20 @@ func (m *meter) recordLostElement(b *setHistory, n int32, finals []*reading) {
 		e := &b.elements[n]
 		var parts []string
 		for _, r := range finals[:min(len(finals), maxListed)] {
-			parts = append(parts, fmt.Sprintf("%s at %s", m.describeReader(b, r), formatTime(r.end)))
+			parts = append(parts, fmt.Sprintf("%s at %s", m.describeReader(b, r), checker.FormatTime(r.end)))
 		}
 		text := fmt.Sprintf("the add of %s by %s was acknowledged at %s and is lost: after the cluster had settled, it was in none of the last reads, of %s",
-			b.names.Text(n), describeProcess(m.Pair(b.key, int(e.op)).Invoke), formatTime(e.ack), strings.Join(parts, ", "))
+			b.names.Text(n), checker.DescribeProcess(m.Pair(b.key, int(e.op)).Invoke), checker.FormatTime(e.ack), strings.Join(parts, ", "))
 		if e.read >= 0 {
 			r := &b.reads[e.read]
-			text += fmt.Sprintf("; it had been in the read of %s at %s", m.describeReader(b, r), formatTime(r.end))
+			text += fmt.Sprintf("; it had been in the read of %s at %s", m.describeReader(b, r), checker.FormatTime(r.end))
 		}
 		return text
 	}, finals[:min(len(finals), maxListed)]...)
 }
 
 func (m *meter) describeReader(b *setHistory, r *reading) string {
-	return describeProcess(m.Pair(b.key, int(r.op)).Invoke)
+	return checker.DescribeProcess(m.Pair(b.key, int(r.op)).Invoke)
 }
 
 // findReappeared finds elements that a read returned, a later read missed, and
@@ -342,7 +334,7 @@ func (m *meter) recordReappeared(b *setHistory, n int32, certain bool, without, 
 	m.groupAt(e.place).Resurrected++
 	m.recordElementFinding(b, n, Resurrected, []int32{b.reads[e.read].op, without.op, with.op}, func() string {
 		return fmt.Sprintf("element %s was read, was missing from the read of %s that began at %s, and was in the read of %s that began at %s",
-			b.names.Text(n), m.describeReader(b, without), formatTime(without.begin), m.describeReader(b, with), formatTime(with.begin))
+			b.names.Text(n), m.describeReader(b, without), checker.FormatTime(without.begin), m.describeReader(b, with), checker.FormatTime(with.begin))
 	})
 }
 

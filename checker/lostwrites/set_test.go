@@ -1,16 +1,21 @@
 package lostwrites_test
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/checker/internal/linear/ordered"
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 	"github.com/capstan-dev/capstan/checker/internal/linear/spectest"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/workloads/set"
 )
 
 type setOp = op[ordered.SetIn, ordered.SetOut]
@@ -66,10 +71,7 @@ func randomSets(r *rand.Rand) ([]setOp, [2]int64) {
 
 // setTwin computes the figures of one set directly from the definitions.
 func setTwin(ops []setOp, healed int64) (f figures) {
-	quiet := healed
-	if healed == 0 {
-		quiet = -1
-	}
+	quiet := healed - 1 // a read may begin at the time of the heal
 	ack, elements := map[int32]int64{}, map[int32]bool{}
 	for _, x := range ops {
 		for _, v := range x.Out.Set {
@@ -84,8 +86,9 @@ func setTwin(ops []setOp, healed int64) (f figures) {
 			ack[x.In.V], elements[x.In.V] = 1, true
 		}
 	}
-	finals, known := lastReads(ops, quiet)
+	finals, last, known := lastReads(ops, quiet)
 	for v := range elements {
+		lost := known && !slices.ContainsFunc(ops, func(x setOp) bool { return isRead(x) && x.Return >= last && slices.Contains(x.Out.Set, v) })
 		in := 0
 		for _, set := range finals {
 			add(slices.Contains(set, v), &in)
@@ -93,8 +96,8 @@ func setTwin(ops []setOp, healed int64) (f figures) {
 		if ack[v] > 0 {
 			f.Counts.Acknowledged++
 			add(slices.ContainsFunc(ops, func(x setOp) bool { return slices.Contains(x.Out.Set, v) }), &f.Counts.Seen)
-			add(known && in == 0, &f.Counts.Lost)
-			add(len(finals) > 0 && in < len(finals) && !(known && in == 0), &f.Possible.Lost)
+			add(lost && in == 0, &f.Counts.Lost)
+			add(len(finals) > 0 && in < len(finals) && !(lost && in == 0), &f.Possible.Lost)
 		}
 		add(slices.ContainsFunc(ops, func(x setOp) bool {
 			first := slices.Index(x.Out.Set, v)
@@ -113,25 +116,26 @@ func setTwin(ops []setOp, healed int64) (f figures) {
 
 func isRead(o setOp) bool { return !o.In.Add && !o.Crashed }
 
-func lastReads(ops []setOp, quiet int64) (finals [][]int32, known bool) {
+func lastReads(ops []setOp, quiet int64) (finals [][]int32, begun int64, known bool) {
 	last, names := map[string]setOp{}, map[string]bool{}
 	for _, x := range ops {
 		names[x.node] = true
 		if !isRead(x) || x.Call <= quiet {
 			continue
 		}
+		begun = max(begun, x.Call)
 		if x.node == "" {
 			finals = append(finals, x.Out.Set)
 			continue
 		}
-		if y, ok := last[x.node]; !ok || y.Return < x.Return || y.Return == x.Return && y.Call <= x.Call {
+		if y, ok := last[x.node]; !ok || y.Call <= x.Call {
 			last[x.node] = x
 		}
 	}
 	for _, x := range last {
 		finals = append(finals, x.Out.Set)
 	}
-	return finals, len(finals) > 0 && (names[""] || len(last) == len(names))
+	return finals, begun, len(finals) > 0 && (names[""] || len(last) == len(names))
 }
 
 func cameBack(ops []setOp, v int32, through func(string) bool) bool {
@@ -178,6 +182,31 @@ func TestSetTwin(t *testing.T) {
 		t.Error("the generator does not reach everything")
 	}
 }
+
+// TestSetAgreesWithItsCheck compares the count of lost elements with that of the verdict,
+// which also has elements that were only read.
+func TestSetAgreesWithItsCheck(t *testing.T) {
+	r := rand.New(rand.NewPCG(9, 10))
+	some := 0
+	for range spectest.Histories(t) {
+		ops, fault := randomSets(r)
+		h := recordHistory(ops, setText, fault)
+		rep, res := measure(t, h), checker.Run(t.Context(), set.NewChecker(set.Options{}), h)
+		want := 0
+		if m := lostElements.FindStringSubmatch(res.Reason); m != nil {
+			want, _ = strconv.Atoi(cmp.Or(m[2], m[1]))
+			some++
+		}
+		if got := of(rep).Counts.Lost; got != want && rep.Object != "" {
+			t.Fatalf("%d lost, but the check says: %s\n%s fault %v", got, res.Reason, show(ops), fault)
+		}
+	}
+	if some < spectest.Histories(t)/50 {
+		t.Errorf("only %d histories lost an element", some)
+	}
+}
+
+var lostElements = regexp.MustCompile(`^(\d+) lost elements?(?: \((\d+) acknowledged)?`)
 
 func TestSetWitnesses(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 8))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // These are the stages of a run. Each phase belongs to one of these stages.
@@ -148,7 +149,7 @@ func (l *Timeline) SideOf(phase int, node string) string {
 func FormatSpan(d time.Duration) string {
 	switch {
 	case d >= time.Second:
-		return fmt.Sprintf("%.3f s", d.Seconds())
+		return words.Time(d)
 	case d >= time.Millisecond:
 		return fmt.Sprintf("%.1f ms", float64(d)/1e6)
 	case d >= time.Microsecond:

@@ -76,6 +76,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker/phase"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // Options contains the limits that the package comment explains. If a limit is
@@ -364,7 +365,7 @@ func (f *Fault) measureAnswers(r *Row, calls []*call) {
 	r.Fresh = first(" on a connection opened after the heal", func(c *call) bool { return c.opened >= f.Healed })
 }
 
-func (f *Fault) untilText() string { return fmt.Sprintf("%.3f s", f.Until.Seconds()) }
+func (f *Fault) untilText() string { return words.Time(f.Until) }
 
 // measureErrors finds out when the errors were over, and when the last one was.
 func (f *Fault) measureErrors(r *Row, calls []*call, o Options) {

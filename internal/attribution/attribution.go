@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // lag is how long before a fault a write may still be on its way to the replicas
@@ -62,9 +63,9 @@ const maxNamed = 3
 func (s Suspects) String() string {
 	var named []string
 	for _, w := range s.Faults[:min(len(s.Faults), maxNamed)] {
-		text := fmt.Sprintf("%s was in force from %.3f s", w.Fault, w.Start.Seconds())
+		text := w.Fault + " was in force from " + words.Time(w.Start)
 		if w.Stopped {
-			text += fmt.Sprintf(" to %.3f s", w.Stop.Seconds())
+			text += " to " + words.Time(w.Stop)
 		}
 		named = append(named, text)
 	}
@@ -78,7 +79,7 @@ func (s Suspects) String() string {
 	case s.Between:
 		return "Between these operations, fault " + text + "."
 	case s.Lead > 0:
-		return fmt.Sprintf("Fault %s; it began %.3f s after the first of these operations.", text, s.Lead.Seconds())
+		return fmt.Sprintf("Fault %s; it began %s after the first of these operations.", text, words.Time(s.Lead))
 	}
 	return "Fault " + text + "."
 }

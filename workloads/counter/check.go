@@ -14,6 +14,8 @@ import (
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/settled"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // Options change what the checker requires.
@@ -134,8 +136,8 @@ func (c counter) Check(ctx context.Context, h *history.History) (checker.Result,
 		r := &k.reads[i]
 		k.checkRead(r, possible[i])
 		if last := sessions[r.Process]; last != nil && r.Out < last.Out && !k.o.Eventual && !k.o.Decrements {
-			k.addAnomaly("nonmonotonic", fmt.Sprintf("process %d%s read %d at %s, after it had read %d at %s: a counter that is only added to went back",
-				r.Process, onNode(r.Node), r.Out, formatTime(r.End), last.Out, formatTime(last.End)), last, r)
+			k.addAnomaly("nonmonotonic", fmt.Sprintf("%s read %d at %s, after it had read %d at %s: a counter that is only added to went back",
+				words.Process(r.Process, r.Node), r.Out, words.Time(r.End), last.Out, words.Time(last.End)), last, r)
 		}
 		sessions[r.Process] = r
 	}
@@ -191,14 +193,7 @@ func (k *check) loadHistory(h *history.History) error {
 		return errors.New("the adds sum up to 2^62 or more, which is beyond what is counted here")
 	}
 	k.sumAdds()
-	for _, w := range history.Windows(h) {
-		if w.Stopped {
-			k.from = max(k.from, w.End)
-		}
-	}
-	if h.Cut {
-		k.from = history.Forever // the end of the history is missing, so it is unknown which read was the last one
-	}
+	k.from = max(k.from, settled.Healed(h).At)
 	return nil
 }
 
@@ -295,18 +290,18 @@ func (k *check) checkRead(r *call, possible span) {
 	}
 	switch {
 	case r.Out > possible.high || r.Out < possible.low:
-		k.addAnomaly("phantom", fmt.Sprintf("read of process %d%s returned %d at %s, but only %v could have been added by then",
-			r.Process, onNode(r.Node), r.Out, formatTime(r.End), possible), r)
+		k.addAnomaly("phantom", fmt.Sprintf("read of %s returned %d at %s, but only %v could have been added by then",
+			words.Process(r.Process, r.Node), r.Out, words.Time(r.End), possible), r)
 	case final && !k.ends.contains(r.Out):
 		kind := "phantom"
 		if r.Out < k.ends[0].low {
 			kind = "lost"
 		}
-		k.addAnomaly(kind, fmt.Sprintf("final read of process %d%s returned %d at %s, but what was acknowledged adds up to %d%s: it is %d off",
-			r.Process, onNode(r.Node), r.Out, formatTime(r.End), k.d.SumOK, k.describeUnknownAdds(), k.ends.distanceTo(r.Out)), r)
+		k.addAnomaly(kind, fmt.Sprintf("final read of %s returned %d at %s, but what was acknowledged adds up to %d%s: it is %d off",
+			words.Process(r.Process, r.Node), r.Out, words.Time(r.End), k.d.SumOK, k.describeUnknownAdds(), k.ends.distanceTo(r.Out)), r)
 	case r.Out < low:
-		k.addAnomaly("stale", fmt.Sprintf("read of process %d%s returned %d at %s, but %d had been acknowledged when it began at %s",
-			r.Process, onNode(r.Node), r.Out, formatTime(r.End), low, formatTime(r.Start)), r)
+		k.addAnomaly("stale", fmt.Sprintf("read of %s returned %d at %s, but %d had been acknowledged when it began at %s",
+			words.Process(r.Process, r.Node), r.Out, words.Time(r.End), low, words.Time(r.Start)), r)
 	}
 }
 
@@ -344,13 +339,4 @@ func (k *check) decideVerdict() {
 	default:
 		k.res.Reason = fmt.Sprintf("no violation found in %s and %s: the final value is %d, and what was acknowledged adds up to %d%s", number.Of(k.d.Adds, "add"), number.Of(k.d.Reads, "read"), *k.d.Final, k.d.SumOK, k.describeUnknownAdds())
 	}
-}
-
-func formatTime(d time.Duration) string { return fmt.Sprintf("%.3f s", d.Seconds()) }
-
-func onNode(node string) string {
-	if node == "" {
-		return ""
-	}
-	return " on " + node
 }

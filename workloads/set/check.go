@@ -5,9 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -15,6 +13,8 @@ import (
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/settled"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // Options change what the checker requires.
@@ -46,8 +46,8 @@ type Options struct {
 // Lost, phantom and duplicated elements make the history invalid. With
 // Options.Linearizable, stale and possibly lost elements also make the history
 // invalid. If there is no final read, or if elements are possibly lost, the
-// verdict is never valid. Every element that is lost here is also lost by the
-// definition of package lostwrites.
+// verdict is never valid. Package lostwrites counts the lost elements that were
+// acknowledged.
 //
 // The time is proportional to the total length of the reads plus the number of
 // adds. The memory is proportional to the number of elements.
@@ -64,13 +64,10 @@ const maxAnomalies = 5
 
 type call = history.Call[json.RawMessage, json.RawMessage]
 
-// The type `moment` orders events by time, and at equal times by index.
-type moment struct {
-	at    time.Duration
-	index int
-}
+type moment = settled.Moment
 
-func (m moment) before(n moment) bool { return m.at < n.at || m.at == n.at && m.index < n.index }
+func begunAt(x *call) moment { return moment{At: x.Start, Index: x.Invoke} }
+func endedAt(x *call) moment { return moment{At: x.End, Index: x.Complete} }
 
 // The type `element` holds what the check knows about one element.
 type element struct {
@@ -115,10 +112,8 @@ type check struct {
 	elements []element
 	names    *jsonvalue.Names
 	visits   int
-	settled  moment // final reads are invoked after this moment
-	finals   []*call
-	nodes    map[string]bool // for each node that should be readable at the end, whether it was read
-	unread   []string        // nodes without a final read
+	quiet    moment // final reads are invoked after this moment
+	end      settled.End
 	stale    []time.Duration
 	onlyRead int    // number of lost elements that a read returned, but whose add was not acknowledged
 	possible string // describes an element that may be lost
@@ -139,7 +134,7 @@ func (s set) Check(ctx context.Context, h *history.History) (checker.Result, err
 	if err := c.scanForward(); err != nil {
 		return c.res, err
 	}
-	c.readFinals()
+	c.readFinals(history.Readable(h))
 	if err := c.scanBackward(); err != nil {
 		return c.res, err
 	}
@@ -160,10 +155,7 @@ func (c *check) loadHistory(h *history.History) error {
 	if err != nil {
 		return err
 	}
-	c.nodes = map[string]bool{}
-	for _, n := range history.Readable(h) {
-		c.nodes[n] = false
-	}
+	c.quiet = settled.Healed(h)
 	for i := range calls {
 		x := &calls[i]
 		if x.Key != "" {
@@ -180,14 +172,6 @@ func (c *check) loadHistory(h *history.History) error {
 			return fmt.Errorf("event %d is a %s, but a set knows add and read only", x.Invoke, x.F)
 		}
 	}
-	for _, w := range history.Windows(h) {
-		if w.Stopped && c.settled.at < w.End {
-			c.settled = moment{w.End, -1}
-		}
-	}
-	if h.Cut {
-		c.settled.at = history.Forever // the end of the history is missing, so it is unknown which read was the last one
-	}
 	c.d.Reads = len(c.reads)
 	slices.SortStableFunc(c.reads, func(a, b call) int { return cmp.Compare(a.Start, b.Start) })
 	return nil
@@ -197,31 +181,27 @@ func (c *check) addElement(x *call) {
 	c.d.Adds++
 	id := c.elementID(x.In)
 	e := &c.elements[id]
-	begun := moment{x.Start, x.Invoke}
+	begun := begunAt(x)
 	switch {
 	case x.Outcome == history.Fail:
 		if e.add == nil {
 			e.add = x
 		}
 		return
-	case e.add == nil || e.add.Outcome == history.Fail || begun.before(e.begun):
+	case e.add == nil || e.add.Outcome == history.Fail || begun.Before(e.begun):
 		e.begun = begun
 	}
 	if x.Outcome == history.Info {
-		if c.settled.before(begun) {
-			c.settled = begun
-		}
+		c.quiet = settled.Later(c.quiet, begun)
 		if e.add == nil || e.add.Outcome == history.Fail {
 			e.add = x
 		}
 		return
 	}
-	done := moment{x.End, x.Complete}
+	done := endedAt(x)
 	c.d.Acknowledged++
-	if c.settled.before(done) {
-		c.settled = done
-	}
-	if e.unknown || done.before(e.known) {
+	c.quiet = settled.Later(c.quiet, done)
+	if e.unknown || done.Before(e.known) {
 		e.add, e.known, e.unknown = x, done, false
 	}
 }
@@ -258,20 +238,20 @@ func (c *check) scanForward() error {
 			return c.ctx.Err()
 		}
 		r := &c.reads[i]
-		end := moment{r.End, r.Complete}
+		end := endedAt(r)
 		isList := c.eachElement(r, func(e *element, again bool) {
 			if again {
-				c.addAnomaly("duplicated", fmt.Sprintf("element %s is more than once in the read of %s at %s", e.text, describeProcess(r), formatTime(r.End)), r)
+				c.addAnomaly("duplicated", fmt.Sprintf("element %s is more than once in the read of %s at %s", e.text, describeProcess(r), words.Time(r.End)), r)
 				return
 			}
 			if why := e.phantom(end); why != "" && !e.ever {
-				c.addAnomaly("phantom", fmt.Sprintf("element %s is in the read of %s at %s, but %s", e.text, describeProcess(r), formatTime(r.End), why), e.add, r)
+				c.addAnomaly("phantom", fmt.Sprintf("element %s is in the read of %s at %s, but %s", e.text, describeProcess(r), words.Time(r.End), why), e.add, r)
 			}
 			e.ever = true
-			if e.seen.before(end) {
+			if e.seen.Before(end) {
 				e.seen = end
 			}
-			if e.unknown || end.before(e.known) {
+			if e.unknown || end.Before(e.known) {
 				e.known, e.unknown, e.by = end, false, r
 			}
 		})
@@ -287,49 +267,32 @@ func (e *element) phantom(read moment) string {
 	case e.add == nil:
 		return "nobody ever added it"
 	case e.add.Outcome == history.Fail:
-		return fmt.Sprintf("its add by %s failed at %s, so it certainly did not happen", describeProcess(e.add), formatTime(e.add.End))
-	case read.before(e.begun):
-		return fmt.Sprintf("its add by %s began only at %s", describeProcess(e.add), formatTime(e.begun.at))
+		return fmt.Sprintf("its add by %s failed at %s, so it certainly did not happen", describeProcess(e.add), words.Time(e.add.End))
+	case read.Before(e.begun):
+		return fmt.Sprintf("its add by %s began only at %s", describeProcess(e.add), words.Time(e.begun.At))
 	}
 	return ""
 }
 
-func (c *check) isFinal(r *call) bool { return c.settled.before(moment{r.Start, r.Invoke}) }
-
 // readFinals examines the last read through each node.
-func (c *check) readFinals() {
-	through := map[string]int{} // the last read
+func (c *check) readFinals(readable []string) {
+	reads := make([]settled.Read, len(c.reads))
 	for i := range c.reads {
-		through[placeOf(&c.reads[i])] = i
+		reads[i] = settled.Read{Node: c.reads[i].Node, Process: c.reads[i].Process, Begun: begunAt(&c.reads[i])}
 	}
-	for _, i := range slices.Sorted(maps.Values(through)) {
-		r := &c.reads[i]
-		final := c.isFinal(r)
-		if !final && r.Node == "" {
-			continue // if a process has ended early, its last read shows nothing about the end
-		}
-		if final {
-			c.finals = append(c.finals, r)
-			c.nodes[r.Node] = true
-		}
-		c.eachElement(r, func(e *element, _ bool) {
-			if final {
+	c.end = settled.EndOf(reads, c.quiet, readable)
+	for _, i := range c.end.Finals {
+		c.eachElement(&c.reads[i], func(e *element, again bool) {
+			if !again {
 				e.held++
-			} else {
-				e.before = r
 			}
 		})
 	}
-	c.d.FinalReads = len(c.finals)
-	for _, n := range slices.Sorted(maps.Keys(c.nodes)) {
-		if !c.nodes[n] {
-			c.unread = append(c.unread, n)
-		}
+	for _, i := range c.end.Earlier {
+		c.eachElement(&c.reads[i], func(e *element, _ bool) { e.before = &c.reads[i] })
 	}
+	c.d.FinalReads = len(c.end.Finals)
 }
-
-// placeOf returns the node of a read, or its process if it has no node.
-func placeOf(r *call) string { return cmp.Or(r.Node, strconv.Itoa(r.Process)) }
 
 // scanBackward finds the last read that lacks an element, for each known
 // element, and calls judgeMissing. The reads are examined from the last to the
@@ -349,13 +312,13 @@ func (c *check) scanBackward() error {
 		}
 		r := &c.reads[i]
 		c.eachElement(r, func(*element, bool) {})
-		begin := moment{r.Start, r.Invoke}
+		begin := begunAt(r)
 		open = slices.DeleteFunc(open, func(id int32) bool {
 			e := &c.elements[id]
 			if e.visit == c.visits {
 				return false
 			}
-			if e.known.before(begin) {
+			if e.known.Before(begin) {
 				c.judgeMissing(e, r, begin)
 			}
 			return true
@@ -373,25 +336,16 @@ func (c *check) findStaleReads() error {
 			known = append(known, e.known)
 		}
 	}
-	order := func(a, b moment) int {
-		switch {
-		case a.before(b):
-			return -1
-		case b.before(a):
-			return 1
-		}
-		return 0
-	}
-	slices.SortFunc(known, order)
+	slices.SortFunc(known, moment.Compare)
 	for i := range c.reads {
 		if c.ctx.Err() != nil {
 			return c.ctx.Err()
 		}
 		r := &c.reads[i]
-		begin := moment{r.Start, r.Invoke}
-		missing, _ := slices.BinarySearchFunc(known, begin, order)
+		begin := begunAt(r)
+		missing, _ := slices.BinarySearchFunc(known, begin, moment.Compare)
 		c.eachElement(r, func(e *element, again bool) {
-			if e.held > 0 && !again && e.known.before(begin) {
+			if e.held > 0 && !again && e.known.Before(begin) {
 				missing--
 			}
 		})
@@ -410,10 +364,11 @@ func (c *check) judgeMissing(e *element, r *call, begin moment) {
 	if e.add == nil || e.add.Outcome == history.Fail {
 		return // a phantom, which is reported separately
 	}
-	switch again := e.ever && begin.before(e.seen); {
-	case again || e.held > 0:
-		c.stale = append(c.stale, r.Start-e.known.at)
-		text := fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s, and was there ", e.text, e.explainKnown(), describeProcess(r), formatTime(r.Start))
+	again := e.ever && begin.Before(e.seen)
+	switch fate := c.end.FateOf(int(e.held), again); {
+	case fate == settled.Stale || fate == settled.Kept:
+		c.stale = append(c.stale, r.Start-e.known.At)
+		text := fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s, and was there ", e.text, e.explainKnown(), describeProcess(r), words.Time(r.Start))
 		if again {
 			text += "again later"
 		} else {
@@ -424,20 +379,20 @@ func (c *check) judgeMissing(e *element, r *call, begin moment) {
 		} else {
 			c.d.Found["stale"]++
 		}
-	case c.isFinal(r) && len(c.unread) > 0 && !c.o.Linearizable:
+	case fate == settled.PossiblyLost && !c.o.Linearizable:
 		if c.d.Found["possibly-lost"]++; c.possible == "" {
-			c.possible = fmt.Sprintf("element %s, %s, is in no final read, but %s was not read then", e.text, e.explainKnown(), c.unread[0])
+			c.possible = fmt.Sprintf("element %s, %s, is in no final read, but %s was not read then", e.text, e.explainKnown(), c.end.Unread[0])
 			if e.before != nil {
-				c.possible += fmt.Sprintf("; it was in the last read of %s, which returned at %s", describeProcess(e.before), formatTime(e.before.End))
+				c.possible += fmt.Sprintf("; it was in the last read of %s, which returned at %s", describeProcess(e.before), words.Time(e.before.End))
 			}
 		}
-	case c.isFinal(r) && len(c.unread) == 0:
+	case fate == settled.Lost:
 		if e.add.Outcome != history.OK {
 			c.onlyRead++
 		}
-		c.addAnomaly("lost", fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s, and from all later ones", e.text, e.explainKnown(), describeProcess(r), formatTime(r.Start)), e.add, r)
+		c.addAnomaly("lost", fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s, and from all later ones", e.text, e.explainKnown(), describeProcess(r), words.Time(r.Start)), e.add, r)
 	case c.o.Linearizable:
-		c.addAnomaly("stale", fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s", e.text, e.explainKnown(), describeProcess(r), formatTime(r.Start)), e.add, r)
+		c.addAnomaly("stale", fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s", e.text, e.explainKnown(), describeProcess(r), words.Time(r.Start)), e.add, r)
 	}
 }
 
@@ -452,7 +407,8 @@ func (c *check) describeStaleNodes() string {
 		}
 	}
 	var parts []string
-	for _, r := range c.finals {
+	for _, i := range c.end.Finals {
+		r := &c.reads[i]
 		lacks := all
 		c.eachElement(r, func(e *element, again bool) {
 			if held(e) && !again {
@@ -482,9 +438,9 @@ func (c *check) describeStaleNodes() string {
 // acknowledged, or a read returned it.
 func (e *element) explainKnown() string {
 	if e.by != nil {
-		return fmt.Sprintf("which %s had read at %s", describeProcess(e.by), formatTime(e.known.at))
+		return fmt.Sprintf("which %s had read at %s", describeProcess(e.by), words.Time(e.known.At))
 	}
-	return fmt.Sprintf("acknowledged to %s at %s", describeProcess(e.add), formatTime(e.known.at))
+	return fmt.Sprintf("acknowledged to %s at %s", describeProcess(e.add), words.Time(e.known.At))
 }
 
 func (c *check) addAnomaly(kind, text string, calls ...*call) {
@@ -506,14 +462,12 @@ func (c *check) addAnomaly(kind, text string, calls ...*call) {
 }
 
 func (c *check) decideVerdict() {
-	last := moment{-1, -1}
+	last := moment{At: -1}
 	for i := range c.reads {
-		if m := (moment{c.reads[i].Start, c.reads[i].Invoke}); last.before(m) {
-			last = m
-		}
+		last = settled.Later(last, begunAt(&c.reads[i]))
 	}
 	for i := range c.elements {
-		if e := &c.elements[i]; e.add != nil && e.add.Outcome == history.OK && !e.ever && last.before(moment{e.add.End, e.add.Complete}) {
+		if e := &c.elements[i]; e.add != nil && e.add.Outcome == history.OK && !e.ever && last.Before(endedAt(e.add)) {
 			c.d.Found["never-read"]++
 		}
 	}
@@ -528,7 +482,7 @@ func (c *check) decideVerdict() {
 		c.res.Verdict, c.res.Reason = checker.Invalid, c.countText()+": "+c.res.Anomalies[0].Text
 	case c.d.Acknowledged == 0:
 		c.res.Verdict, c.res.Reason = checker.Unknown, "no add was acknowledged"
-	case c.settled.at == history.Forever:
+	case c.quiet.At == history.Forever:
 		c.res.Verdict, c.res.Reason = checker.Unknown, "the history is cut off: later reads may have the missing elements"
 	case c.d.FinalReads == 0:
 		c.res.Verdict, c.res.Reason = checker.Unknown, fmt.Sprintf("no read was invoked after the last add had completed and the last fault was healed: %d acknowledged elements were never read", c.d.Found["never-read"])
@@ -537,7 +491,7 @@ func (c *check) decideVerdict() {
 	default:
 		c.res.Reason = fmt.Sprintf("no element lost of %s acknowledged, in %s, %d of them final", number.Text(c.d.Acknowledged), number.Of(c.d.Reads, "read"), c.d.FinalReads)
 		if n := c.d.Found["stale"]; n > 0 {
-			c.res.Reason += fmt.Sprintf("; stale: reads lacked %s up to %s after the add was known", number.Of(n, "element"), formatTime(c.d.Stale.Max))
+			c.res.Reason += fmt.Sprintf("; stale: reads lacked %s up to %s after the add was known", number.Of(n, "element"), words.Time(c.d.Stale.Max))
 			if behind := c.describeStaleNodes(); behind != "" {
 				c.res.Reason += "; stale in the last read: " + behind
 			}
@@ -560,11 +514,4 @@ func (c *check) countText() string {
 	return strings.Join(parts, ", ")
 }
 
-func describeProcess(x *call) string {
-	if x.Node == "" {
-		return fmt.Sprintf("process %d", x.Process)
-	}
-	return fmt.Sprintf("process %d on %s", x.Process, x.Node)
-}
-
-func formatTime(d time.Duration) string { return fmt.Sprintf("%.3f s", d.Seconds()) }
+func describeProcess(x *call) string { return words.Process(x.Process, x.Node) }

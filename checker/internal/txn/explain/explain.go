@@ -13,6 +13,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/txn/infer"
 	"github.com/capstan-dev/capstan/checker/internal/txn/txnlog"
 	"github.com/capstan-dev/capstan/checker/phase"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // Explainer explains the anomalies of one log.
@@ -122,7 +123,7 @@ func (t *Explainer) txnName(i int32) string { return t.log.Name(i) }
 // 17 3".
 func (t *Explainer) Transaction(i int32) string {
 	x := &t.log.Txns[i]
-	facts := []string{fmt.Sprintf("process %d%s", x.Process, t.onNode(x))}
+	facts := []string{words.Process(int(x.Process), t.nodeOf(x))}
 	if side := t.sideOf(x); side != "" {
 		facts = append(facts, side+" side")
 	}
@@ -133,9 +134,9 @@ func (t *Explainer) Transaction(i int32) string {
 	return fmt.Sprintf("%s (%s): %s", t.txnName(i), strings.Join(facts, ", "), strings.Join(t.describeMops(i), ", "))
 }
 
-func (t *Explainer) onNode(x *txnlog.Txn) string {
-	if n := t.log.Nodes; int(x.Node) < len(n) && n[x.Node] != "" {
-		return " on " + n[x.Node]
+func (t *Explainer) nodeOf(x *txnlog.Txn) string {
+	if n := t.log.Nodes; int(x.Node) < len(n) {
+		return n[x.Node]
 	}
 	return ""
 }
@@ -166,7 +167,7 @@ func (t *Explainer) timeRange(x *txnlog.Txn) string {
 	return seconds(x.Start) + " to " + seconds(x.End)
 }
 
-func seconds(d time.Duration) string { return fmt.Sprintf("%.6f s", d.Seconds()) }
+func seconds(d time.Duration) string { return words.PreciseTime(d, 6) }
 
 // describeFaults lists the faults that were active during one of the
 // transactions.
