@@ -66,6 +66,9 @@ var (
 // ask passes a history to the judge of transactions. If there is no order, core
 // has operations that contradict each other.
 func (t *trace) ask(ctx context.Context, h *decide.History, m decide.Model, e effort) (core []int32, err error) {
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
 	left := e.base + e.perOperation*h.Txns
 	a := decide.Decide(h, m, func() bool {
 		left -= 256

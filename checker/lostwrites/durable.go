@@ -66,8 +66,8 @@
 //
 // # Sets
 //
-// Sets have the operations add and read. A read returns the whole set. Final reads
-// and lost elements are those of the check of the workload set.
+// Sets have the operations add and read. A read returns the whole set. If the history
+// names nodes, final reads and lost elements are those of the workload set.
 //
 //   - Lost: the final state is known, the element was acknowledged, and no
 //     final read returned it, nor a read that ended after the last one began.

@@ -181,6 +181,9 @@ func (m *meter) findLostElements(b *setHistory) {
 	for i, r := range b.reads {
 		e := m.Pair(b.key, int(r.op)).Invoke
 		reads[i] = settled.Read{Node: e.Node, Process: e.Process, Begun: momentOf(e)}
+		if m.withoutNodes() { // a process may have asked several replicas, so each read counts
+			reads[i].Process = i
+		}
 	}
 	end, last := settled.EndOf(reads, b.quiet, m.readable), settled.Moment{At: never}
 	var finals []*reading

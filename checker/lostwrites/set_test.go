@@ -184,7 +184,7 @@ func TestSetTwin(t *testing.T) {
 }
 
 // TestSetAgreesWithItsCheck compares the count of lost elements with that of the verdict,
-// which also has elements that were only read.
+// which also has elements that were only read. Without nodes, the count may be lower.
 func TestSetAgreesWithItsCheck(t *testing.T) {
 	r := rand.New(rand.NewPCG(9, 10))
 	some := 0
@@ -197,7 +197,7 @@ func TestSetAgreesWithItsCheck(t *testing.T) {
 			want, _ = strconv.Atoi(cmp.Or(m[2], m[1]))
 			some++
 		}
-		if got := of(rep).Counts.Lost; got != want && rep.Object != "" {
+		if got := of(rep).Counts.Lost; rep.Object != "" && (got > want || got < want && ops[0].node != "") {
 			t.Fatalf("%d lost, but the check says: %s\n%s fault %v", got, res.Reason, show(ops), fault)
 		}
 	}

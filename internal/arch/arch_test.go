@@ -24,8 +24,7 @@ const module = "github.com/capstan-dev/capstan"
 // import only packages from lower rows, and the packages of the folders that
 // contain it.
 var layers = [][]string{
-	{"internal/memory", "internal/words"},
-	{"history", "internal/chance", "internal/jsonvalue", "internal/number", "internal/suggest", "internal/testneeds", "reports/internal/junit"},
+	{"history", "internal/chance", "internal/jsonvalue", "internal/memory", "internal/number", "internal/suggest", "internal/testneeds", "internal/words", "reports/internal/junit"},
 	{"checker/phase", "checker/operations", "checker/isolation", "internal/attribution", "internal/settled", "internal/testbrowser"},
 	{"checker/internal/linear/spec", "checker/internal/linear/ranks"},
 	{"checker/internal/linear"}, // the deciders

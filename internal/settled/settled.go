@@ -1,6 +1,6 @@
 // Package settled defines the end of a history: which reads are final, and what they prove
 // about an element of a set. The verdict about a set and the count of its lost writes both
-// come from here, so they agree.
+// come from here.
 package settled
 
 import (
