@@ -14,7 +14,7 @@ const (
 	maxEvents = math.MaxInt32
 	// eventBytes is the least memory for one event without its value, including what
 	// the checks need for it.
-	eventBytes = 150
+	eventBytes = 180
 	// The limits are checked after each checkEvery events. The size of the whole history
 	// is estimated as soon as `sample` bytes were read.
 	checkEvery = 1 << 12

@@ -20,8 +20,8 @@ func TestHistoryThatDoesNotFitIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	// With 13 MiB, the estimate refuses the file before the limit is reached.
-	for memory, latest := range map[int64]int{1 << 20: 10_000, 13 << 20: 80_000, 25 << 20: 170_000} {
+	// With 15 MiB, the estimate refuses the file before the limit is reached.
+	for memory, latest := range map[int64]int{1 << 20: 10_000, 15 << 20: 80_000, 25 << 20: 170_000} {
 		f.memory = memory
 		h, _, err := f.Read()
 		var p *ParseError

@@ -11,7 +11,7 @@ import (
 )
 
 // judgeName is the name of the judge of transactions among the deciders.
-const judgeName = "transactions"
+const judgeName = "transaction order"
 
 type transaction = spec.Op[[]objects.Step, [][]int32]
 

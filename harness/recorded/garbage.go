@@ -4,6 +4,7 @@ import (
 	"runtime/debug"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/memory"
 )
 
 // tuneGarbageCollector sets how often garbage is collected while a file is judged. With the
@@ -21,12 +22,22 @@ func tuneGarbageCollector(f *history.File) (reset func()) {
 	if before != usual { // the user has chosen it
 		debug.SetGCPercent(before)
 	}
-	return func() { debug.SetGCPercent(before) }
+	unlimit := func() {}
+	if percent < usual {
+		unlimit = limitHeap(memory.Available())
+	}
+	return func() {
+		unlimit()
+		debug.SetGCPercent(before)
+	}
 }
 
 // limitHeap lets the garbage collector run more often when the memory in use comes near a
-// limit. The returned function restores the old limit.
+// limit, unless it is 0 or there is a lower one. The returned function restores the old limit.
 func limitHeap(bytes int64) (reset func()) {
-	before := debug.SetMemoryLimit(bytes / 10 * 9)
+	before := debug.SetMemoryLimit(-1)
+	if bytes > 0 {
+		debug.SetMemoryLimit(min(before, bytes/10*9))
+	}
 	return func() { debug.SetMemoryLimit(before) }
 }

@@ -241,9 +241,15 @@ func (p *problem) eachConsequence(a, b int32, f func(edge)) {
 func (p *problem) sortedVersions(o *order, key int32) []int32 {
 	versions := p.versions.row(key)
 	end := func(v int32) int32 { return o.at[p.endOf(p.Versions[v].Writer)] }
+	moves := 0
 	for i := 1; i < len(versions); i++ {
 		for k := i; k > 0 && end(versions[k-1]) > end(versions[k]); k-- {
 			versions[k-1], versions[k] = versions[k], versions[k-1]
+			moves++
+		}
+		if moves > 16*len(versions) { // the order has changed a lot
+			slices.SortFunc(versions, func(a, b int32) int { return int(end(a) - end(b)) })
+			break
 		}
 	}
 	return versions

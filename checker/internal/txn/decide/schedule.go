@@ -22,6 +22,9 @@ type scheduler struct {
 // corrects the order.
 const maxDepth = 100_000
 
+// maxCompared is the maximum number of versions with which placeEarlier compares one.
+const maxCompared = 256
+
 // scheduleAll returns all vertices in the order that the scheduler finds.
 func (p *problem) scheduleAll(in rows) []int32 {
 	s := &scheduler{problem: p, in: in, current: make([]int32, p.Keys), next: make([]int32, p.Keys), seen: make([]bool, p.vertices), by: make([]int32, 0, p.vertices)}
@@ -81,7 +84,7 @@ func (s *scheduler) placeEarlier(v int32) {
 		*next++
 	}
 	last := s.lastReader(v)
-	for _, w := range versions[*next:] {
+	for _, w := range versions[*next:min(int(*next)+maxCompared, len(versions))] {
 		if s.Versions[w].Writer > last {
 			return
 		}
