@@ -85,10 +85,10 @@ func (c *Cluster) joinForeignNetwork(ctx context.Context, name string) error {
 	if err != nil {
 		return fmt.Errorf("connect the container of this process to network %s: %w", name, err)
 	}
-	c.Net.gateways = nil
+	c.links.Gateways = nil
 	for _, text := range []string{self.NetworkSettings.Networks[name].IPAddress, self.NetworkSettings.Networks[name].GlobalIPv6Address} {
 		if a, err := netip.ParseAddr(text); err == nil {
-			c.Net.gateways = append(c.Net.gateways, a)
+			c.links.Gateways = append(c.links.Gateways, a)
 		}
 	}
 	return nil

@@ -17,6 +17,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/internal/linknet"
 	"github.com/capstan-dev/capstan/internal/suggest"
 )
 
@@ -108,13 +109,13 @@ func (e *Engine) Attach(ctx context.Context, spec AttachSpec) (*Cluster, error) 
 		c.id = id
 	}
 	c.sidecar, c.attached, c.LeftOut = image.Ref, spec, found.leftOut
-	c.Net.gateways, c.Net.openToOthers = found.gateways(), true
+	c.links.Gateways, c.links.OpenToOthers, c.links.Foreign = found.gateways(), true, true
 	for _, t := range found.containers {
 		n := &Node{Name: nodeName(t, found.containers), foreign: true, service: t.Config.Labels[composeService], shared: found.network}
 		n.recordContainer(t)
 		c.Nodes = append(c.Nodes, n)
 	}
-	slices.SortFunc(c.Nodes, func(a, b *Node) int { return compareNatural(a.Name, b.Name) })
+	slices.SortFunc(c.Nodes, func(a, b *Node) int { return linknet.CompareNames(a.Name, b.Name) })
 	if c.e.access.self != "" {
 		if err := c.joinForeignNetwork(ctx, found.network); err != nil {
 			return c, err
@@ -126,7 +127,7 @@ func (e *Engine) Attach(ctx context.Context, spec AttachSpec) (*Cluster, error) 
 	if err := c.forEachNode(func(n *Node) error { return c.startSidecar(ctx, n) }); err != nil {
 		return c, cmp.Or(c.Alive(ctx), err)
 	}
-	if err := c.Net.waitForLinks(ctx, !slices.ContainsFunc(c.Nodes, func(n *Node) bool { return !n.IP6.IsValid() })); err != nil {
+	if err := c.waitForLinks(ctx, !slices.ContainsFunc(c.Nodes, func(n *Node) bool { return !n.IP6.IsValid() })); err != nil {
 		return c, err
 	}
 	c.leases.Go(c.followRestarts)
@@ -448,7 +449,7 @@ func (c *Cluster) startSidecar(ctx context.Context, n *Node) error {
 	if err := c.startAgent(ctx, n, p); err != nil {
 		return err
 	}
-	if _, err := c.Net.addMember(ctx, c.newMember(n)); err != nil {
+	if _, err := c.addMember(ctx, n); err != nil {
 		return err
 	}
 	return c.startLease(ctx, n.agent)

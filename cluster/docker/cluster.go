@@ -21,7 +21,9 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/cluster/internal/agent"
+	"github.com/capstan-dev/capstan/internal/agent"
+	"github.com/capstan-dev/capstan/internal/linknet"
+	"github.com/capstan-dev/capstan/internal/task"
 )
 
 // closeTimeout is the time limit for the removal of a cluster.
@@ -120,7 +122,7 @@ type Node struct {
 
 	spec    NodeSpec
 	ports   map[int]int
-	agent   *agentPipe // the agent in the holder's container
+	agent   *agent.Pipe // the agent in the holder's container
 	volumes []nodeVolume
 	earlier []byte // the logs of server containers that were replaced
 
@@ -178,8 +180,8 @@ type Cluster struct {
 
 	restarting sync.Mutex // held while a node's network is started again
 
-	leases sync.WaitGroup
-	echo   atomic.Int64    // the slowest answer to a renewal since the last question, in nanoseconds
+	links  *linknet.Network
+	leases agent.Leases
 	alive  context.Context // ends when the cluster is detached
 	stop   context.CancelFunc
 }
@@ -241,8 +243,9 @@ func (e *Engine) newCluster(spec Spec) *Cluster {
 		c.Nodes = append(c.Nodes, &Node{Name: n.Name, spec: n})
 	}
 	c.alive, c.stop = context.WithCancel(context.Background())
-	c.Net = newNetwork(c.log)
-	c.Net.restartAgent, c.Net.checkNotMoved, c.Net.isAbsent, c.Net.findBystanders = c.restartAgent, c.checkNotMoved, c.isAbsent, c.findBystanders
+	c.links = linknet.New(c.log)
+	c.Net = &Network{c.links}
+	c.links.RestartAgent, c.links.CheckNotMoved, c.links.IsAbsent, c.links.FindBystanders = c.restartAgent, c.checkNotMoved, c.isAbsent, c.findBystanders
 	c.Procs = &Processes{c: c}
 	c.host, c.thaw = &hostAgent{c: c}, &thawAgent{c: c}
 	c.Clocks, c.Disks, c.Limits = newClocks(c, spec.Now), &Disks{c: c}, newResources(c)
@@ -257,9 +260,9 @@ func (c *Cluster) bringUp(ctx context.Context, holder string, v6 bool) error {
 		}
 		return err
 	}
-	c.network, c.Net.gateways = id, plan.gateways(v6)
+	c.network, c.links.Gateways = id, plan.gateways(v6)
 	if c.e.access.self != "" {
-		if c.Net.gateways, err = c.joinNetwork(ctx, plan, v6); err != nil {
+		if c.links.Gateways, err = c.joinNetwork(ctx, plan, v6); err != nil {
 			return fmt.Errorf("join the nodes' network from the container of this process: %w", err)
 		}
 	}
@@ -270,7 +273,7 @@ func (c *Cluster) bringUp(ctx context.Context, holder string, v6 bool) error {
 		n.IP, n.IP6 = addressIn(plan.v4, firstNode+i), addressIn(plan.v6, firstNode+i)
 	}
 	c.log.Debug("creating the containers")
-	if err := runAll(
+	if err := task.All(
 		func() error { return c.startHolders(ctx, holder, v6) },
 		func() error { return c.createVolumes(ctx) },
 	); err != nil {
@@ -282,8 +285,8 @@ func (c *Cluster) bringUp(ctx context.Context, holder string, v6 bool) error {
 	c.log.Debug("starting the servers")
 	// The first canaries must wait until the kernel has checked the IPv6
 	// addresses. The servers start in the meantime.
-	return runAll(
-		func() error { return c.Net.waitForLinks(ctx, v6) },
+	return task.All(
+		func() error { return c.waitForLinks(ctx, v6) },
 		func() error { return c.forEachNode(func(n *Node) error { return c.startServer(ctx, n) }) },
 	)
 }
@@ -316,24 +319,7 @@ func (c *Cluster) findNode(name string) (*Node, error) {
 }
 
 // forEachNode runs f for all nodes in parallel.
-func (c *Cluster) forEachNode(f func(*Node) error) error {
-	fs := make([]func() error, len(c.Nodes))
-	for i, n := range c.Nodes {
-		fs[i] = func() error { return f(n) }
-	}
-	return runAll(fs...)
-}
-
-// runAll runs all functions in parallel and joins their errors.
-func runAll(fs ...func() error) error {
-	errs := make([]error, len(fs))
-	var wg sync.WaitGroup
-	for i, f := range fs {
-		wg.Go(func() { errs[i] = f() })
-	}
-	wg.Wait()
-	return errors.Join(errs...)
-}
+func (c *Cluster) forEachNode(f func(*Node) error) error { return task.Each(c.Nodes, f) }
 
 // Addr returns the address at which clients reach a published port of a node.
 func (c *Cluster) Addr(node string, port int) (string, error) {
@@ -375,7 +361,7 @@ func (c *Cluster) Endpoints(node string) (all []string) {
 func (c *Cluster) Cluster() *cluster.Cluster {
 	v := &cluster.Cluster{
 		Net: c.Net, Procs: c.Procs, Clocks: c.Clocks, Disks: c.Disks, Limits: c.Limits,
-		Incidents: c.watchServers, EchoTime: func() time.Duration { return time.Duration(c.echo.Swap(0)) }, Why: map[string]string{},
+		Incidents: c.watchServers, EchoTime: c.leases.EchoTime, Why: map[string]string{},
 	}
 	if err := c.Clocks.checkSupport(); err != nil {
 		v.Clocks, v.Why["Clocks"] = nil, err.Error()
@@ -394,7 +380,7 @@ func (c *Cluster) Cluster() *cluster.Cluster {
 
 // Families returns the IP versions that canaries use.
 func (c *Cluster) Families() string {
-	if c.Net.v6 {
+	if c.links.UsesIPv6() {
 		return "IPv4 and IPv6"
 	}
 	return "IPv4"
@@ -416,10 +402,10 @@ func (c *Cluster) healAndKeep(ctx context.Context) error {
 		if n.agent == nil {
 			return nil
 		}
-		return n.agent.call(ctx, agent.VerbKeep, agent.None{}, nil)
+		return n.agent.Call(ctx, agent.VerbKeep, agent.None{}, nil)
 	})
 	if a := c.host.runningAgent(); a != nil {
-		err = errors.Join(err, a.call(ctx, agent.VerbKeep, agent.None{}, nil))
+		err = errors.Join(err, a.Call(ctx, agent.VerbKeep, agent.None{}, nil))
 	}
 	c.detach()
 	return err
@@ -433,61 +419,14 @@ func (c *Cluster) remove(ctx context.Context) error {
 
 func (c *Cluster) detach() {
 	c.stop()
-	c.Net.close()
+	c.links.Close()
 	c.leases.Wait()
 	c.host.close()
 	c.thaw.close()
 	for _, n := range c.Nodes {
 		if n.agent != nil {
-			n.agent.close()
+			n.agent.Close()
 		}
-	}
-}
-
-// startLease starts an agent's lease and renews it every second, as a sign that
-// the harness is alive. startLease continues until the cluster is detached,
-// because faults are healed after a run's context has ended. A renewal takes
-// effect when it arrives at the agent. So startLease sends the next renewal
-// without waiting for an answer. If answers are slow, the lease becomes longer.
-func (c *Cluster) startLease(ctx context.Context, a *agentPipe) error {
-	var slowest atomic.Int64
-	renew := func(ctx context.Context) error {
-		began := time.Now()
-		length := min(max(leaseTime, 4*time.Duration(slowest.Load())), longestLease)
-		err := a.call(ctx, agent.VerbLease, agent.Lease{Millis: int(length.Milliseconds())}, nil)
-		took := int64(time.Since(began))
-		storeMax(&slowest, took)
-		if err == nil {
-			storeMax(&c.echo, took)
-		}
-		return err
-	}
-	if err := renew(ctx); err != nil {
-		return err
-	}
-	c.leases.Go(func() {
-		tick := time.NewTicker(renewEvery)
-		defer tick.Stop()
-		for {
-			select {
-			case <-c.alive.Done():
-				return
-			case <-a.done:
-				return
-			case <-tick.C:
-			}
-			c.leases.Go(func() {
-				if err := renew(c.alive); err != nil && c.alive.Err() == nil && !a.isGone() {
-					c.log.Warn("could not renew an agent's lease", "agent", a.name, "err", err)
-				}
-			})
-		}
-	})
-	return nil
-}
-
-func storeMax(most *atomic.Int64, n int64) {
-	for old := most.Load(); n > old && !most.CompareAndSwap(old, n); old = most.Load() {
 	}
 }
 

@@ -4,19 +4,21 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
-	"sync"
 	"time"
 
-	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/cluster/internal/agent/links"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/volume"
 	"github.com/docker/docker/client"
 	"github.com/docker/docker/pkg/stdcopy"
+
+	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/internal/agent/links"
+	"github.com/capstan-dev/capstan/internal/linknet"
 )
 
 // Exec runs a command in a container and returns its output and exit code.
@@ -105,10 +107,7 @@ func (c *Cluster) Hang() {
 // leases.
 func (c *Cluster) Lapsed() error {
 	for _, n := range c.Nodes {
-		n.agent.mu.Lock()
-		lapsed := n.agent.lapsed
-		n.agent.mu.Unlock()
-		if lapsed == nil {
+		if n.agent.Lapse() == nil {
 			return fmt.Errorf("the lease of %s goes on", n.Name)
 		}
 	}
@@ -118,49 +117,31 @@ func (c *Cluster) Lapsed() error {
 // Volley sends n canaries over a link. It returns a function that reports which
 // of them have arrived so far.
 func (w *Network) Volley(ctx context.Context, l cluster.Link, n int) (func() cluster.Quality, error) {
-	f := newBatch()
-	f.Count = n
-	seen := func() cluster.Quality {
-		got := &arrivals{}
-		if err := w.collectArrivals(ctx, f, got); err != nil {
-			return cluster.Quality{}
-		}
-		return got.seen[canaryPath{l, false}]
-	}
-	return seen, w.sendBatch(ctx, f, []cluster.Link{l})
+	arrivals, err := w.linkControl.(*linknet.Network).Send(ctx, []cluster.Link{l}, n, 0)
+	return func() cluster.Quality {
+		got, _ := arrivals(ctx)
+		return got[l].Quality
+	}, err
 }
-
-// Clock returns the time of the clock that all agents read.
-func Clock() int64 { return links.Clock() }
 
 // Watch sends canaries over links for the time d, about one each millisecond.
 // It returns a function that reports the arrival of the first and the last
 // canary on each link. These times are by Clock.
 func (w *Network) Watch(ctx context.Context, ls []cluster.Link, d time.Duration) func() (map[cluster.Link][2]int64, error) {
-	f := newBatch()
-	f.Count, f.Millis = int(d.Milliseconds()), int(d.Milliseconds())
-	sent := make(chan error, 1)
-	go func() { sent <- w.sendBatch(ctx, f, ls) }()
-	return func() (map[cluster.Link][2]int64, error) {
-		if err := <-sent; err != nil {
-			return nil, err
+	times, sent := map[cluster.Link][2]int64{}, make(chan error, 1)
+	go func() {
+		arrivals, err := w.linkControl.(*linknet.Network).Send(ctx, ls, int(d.Milliseconds()), d)
+		got, failed := arrivals(ctx)
+		for l, a := range got {
+			times[l] = [2]int64{a.First, a.Last}
 		}
-		var mu sync.Mutex
-		times := map[cluster.Link][2]int64{}
-		err := w.forEachMember(func(m *member) error {
-			var as []links.Arrival
-			err := m.agent.call(ctx, links.VerbSeen, f.Nonce, &as)
-			mu.Lock()
-			defer mu.Unlock()
-			for _, a := range as {
-				times[cluster.Link{From: a.From, To: m.name}] = [2]int64{a.First, a.Last}
-			}
-			return err
-		})
-		w.forgetCanaries(f)
-		return times, err
-	}
+		sent <- errors.Join(err, failed)
+	}()
+	return func() (map[cluster.Link][2]int64, error) { return times, <-sent }
 }
+
+// Clock returns the time of the clock that all agents read.
+func Clock() int64 { return links.Clock() }
 
 // StartIPv4 starts a cluster without IPv6, as on an engine that does not
 // support it.

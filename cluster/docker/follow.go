@@ -11,6 +11,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/events"
 	"github.com/docker/docker/api/types/filters"
+
+	"github.com/capstan-dev/capstan/internal/task"
 )
 
 // Other people may restart, replace, add and remove containers that capstan did not start. A
@@ -31,7 +33,7 @@ func (e *Engine) followEvents(ctx context.Context, since time.Time, f filters.Ar
 				failed = nil
 			}
 		}
-		_ = sleep(ctx, time.Second)
+		_ = task.Sleep(ctx, time.Second)
 	}
 }
 
@@ -43,10 +45,10 @@ func (c *Cluster) followRestarts() {
 		if !c.attached.matches(m.Actor.ID, m.Actor.Attributes["name"], m.Actor.Attributes) {
 			return
 		}
-		if slices.ContainsFunc(c.Net.members(), func(m *member) bool { return m.agent.isGone() }) {
+		if c.links.LacksAgent() {
 			return // perhaps somebody is removing the cluster; otherwise the next change of the links starts new agents
 		}
-		if err := c.Net.restore(c.alive); err != nil && c.alive.Err() == nil {
+		if err := c.links.Restore(c.alive); err != nil && c.alive.Err() == nil {
 			c.log.Warn("could not follow a container that was started again", "err", err)
 		}
 	})
@@ -144,7 +146,7 @@ func (c *Cluster) startForeign(ctx context.Context, n *Node) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.Net.restore(ctx), c.e.restartGuests(ctx, n.ServerID()))
+	return errors.Join(c.links.Restore(ctx), c.e.restartGuests(ctx, n.ServerID()))
 }
 
 // ensureAgent starts a new agent for a node, unless a working agent is in the node's current
@@ -160,7 +162,7 @@ func (c *Cluster) ensureAgentLocked(ctx context.Context, n *Node) error {
 	if err != nil {
 		return fmt.Errorf("%s: inspect container: %w", n.Name, err)
 	}
-	if now.State.StartedAt == n.started && !n.agent.isGone() {
+	if now.State.StartedAt == n.started && !n.agent.IsGone() {
 		return nil
 	}
 	if now.NetworkSettings.Networks[n.shared] == nil {
@@ -170,11 +172,11 @@ func (c *Cluster) ensureAgentLocked(ctx context.Context, n *Node) error {
 		n.forgetRestoreMark()
 	}
 	n.recordContainer(now)
-	n.agent.close()
+	n.agent.Close()
 	old := n.HolderID
 	err = c.startSidecar(ctx, n)
 	if err != nil {
-		n.agent.close() // so that the next change of the links starts another agent
+		n.agent.Close() // so that the next change of the links starts another agent
 	}
 	return errors.Join(err, c.e.removeOldAgent(ctx, old))
 }

@@ -41,7 +41,7 @@ func (c *Cluster) startHolders(ctx context.Context, image string, v6 bool) error
 		return err
 	}
 	return c.forEachNode(func(n *Node) error {
-		f, err := c.Net.addMember(ctx, c.newMember(n))
+		f, err := c.addMember(ctx, n)
 		if err != nil {
 			return err
 		}

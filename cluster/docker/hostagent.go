@@ -13,7 +13,9 @@ import (
 	"github.com/docker/docker/api/types/mount"
 
 	"github.com/capstan-dev/capstan/cluster"
-	onhost "github.com/capstan-dev/capstan/cluster/internal/agent/host"
+	"github.com/capstan-dev/capstan/internal/agent"
+	onhost "github.com/capstan-dev/capstan/internal/agent/host"
+	"github.com/capstan-dev/capstan/internal/task"
 )
 
 // roleHost is the role of the container with the host agent.
@@ -26,7 +28,7 @@ type hostAgent struct {
 	c *Cluster
 
 	mu     sync.Mutex // held while the agent is started
-	agent  *agentPipe
+	agent  *agent.Pipe
 	id     string // the id of its container
 	count  int    // the number of attempts to start one
 	ran    bool   // true if an agent has started at least once
@@ -36,19 +38,19 @@ type hostAgent struct {
 // ensureRunning returns the agent, and starts one if none is running. If an
 // agent has died, its faults may have ended. Then the next call of takeLapse
 // returns an error.
-func (h *hostAgent) ensureRunning(ctx context.Context) (*agentPipe, error) {
+func (h *hostAgent) ensureRunning(ctx context.Context) (*agent.Pipe, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.agent != nil && !h.agent.isGone() {
+	if h.agent != nil && !h.agent.IsGone() {
 		return h.agent, nil
 	}
 	if err := h.c.alive.Err(); err != nil {
 		return nil, fmt.Errorf("start host agent: the cluster is closed: %w", err)
 	}
 	if h.agent != nil {
-		h.lapsed = fmt.Errorf("%w: %w", cluster.ErrLapsed, h.agent.gone)
-		h.c.log.Warn("the host agent has ended; starting another one", "err", h.agent.gone)
-		h.agent.close()
+		h.lapsed = fmt.Errorf("%w: %w", cluster.ErrLapsed, h.agent.GoneError())
+		h.c.log.Warn("the host agent has ended; starting another one", "err", h.agent.GoneError())
+		h.agent.Close()
 		h.agent = nil
 		if err := h.c.e.endAgent(ctx, h.id); err != nil {
 			h.c.log.Warn("could not undo all changes of the old host agent", "err", err)
@@ -68,10 +70,10 @@ func (h *hostAgent) ensureRunning(ctx context.Context) (*agentPipe, error) {
 }
 
 // runningAgent returns the agent if it is running, or else nil.
-func (h *hostAgent) runningAgent() *agentPipe {
+func (h *hostAgent) runningAgent() *agent.Pipe {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.agent == nil || h.agent.isGone() {
+	if h.agent == nil || h.agent.IsGone() {
 		return nil
 	}
 	return h.agent
@@ -92,7 +94,7 @@ func (h *hostAgent) takeLapse() error {
 	err := h.lapsed
 	h.lapsed = nil
 	if h.agent != nil {
-		err = errors.Join(err, h.agent.takeLapse())
+		err = errors.Join(err, h.agent.TakeLapse())
 	}
 	return err
 }
@@ -103,14 +105,14 @@ func (h *hostAgent) call(ctx context.Context, verb string, args, result any) err
 	if err != nil {
 		return err
 	}
-	return a.call(ctx, verb, args, result)
+	return a.Call(ctx, verb, args, result)
 }
 
 // agentNumber returns the number of the current agent as text, for the name of
 // its container.
 func (h *hostAgent) agentNumber() string { return strconv.Itoa(h.count) }
 
-func (h *hostAgent) start(ctx context.Context) (*agentPipe, error) {
+func (h *hostAgent) start(ctx context.Context) (*agent.Pipe, error) {
 	p, err := h.c.e.program(ctx)
 	if err != nil {
 		return nil, err
@@ -141,7 +143,7 @@ func (h *hostAgent) start(ctx context.Context) (*agentPipe, error) {
 		return nil, err
 	}
 	if err := h.prepare(ctx, a); err != nil {
-		a.close()
+		a.Close()
 		if h.c.disk == DiskLoop {
 			return nil, &Error{Doing: "use loop devices", Err: err, Advice: "choose `--disk fuse`, which needs none"}
 		}
@@ -192,7 +194,7 @@ func device(path string) container.DeviceMapping {
 }
 
 // prepare mounts the volumes and starts the agent's lease.
-func (h *hostAgent) prepare(ctx context.Context, a *agentPipe) error {
+func (h *hostAgent) prepare(ctx context.Context, a *agent.Pipe) error {
 	var mounts []func() error
 	for _, n := range h.c.Nodes {
 		for _, v := range n.volumes {
@@ -200,10 +202,10 @@ func (h *hostAgent) prepare(ctx context.Context, a *agentPipe) error {
 				continue
 			}
 			args := onhost.Volume{Name: v.name, Backing: onhost.Backing(h.c.disk), Size: diskSize}
-			mounts = append(mounts, func() error { return a.call(ctx, onhost.VerbMount, args, nil) })
+			mounts = append(mounts, func() error { return a.Call(ctx, onhost.VerbMount, args, nil) })
 		}
 	}
-	if err := runAll(mounts...); err != nil {
+	if err := task.All(mounts...); err != nil {
 		return err
 	}
 	return h.c.startLease(ctx, a)
@@ -214,6 +216,6 @@ func (h *hostAgent) close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.agent != nil {
-		h.agent.close()
+		h.agent.Close()
 	}
 }

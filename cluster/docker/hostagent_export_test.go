@@ -18,7 +18,7 @@ func (c *Cluster) KillHostAgent(ctx context.Context) error {
 	if err := c.e.api.ContainerKill(ctx, c.resourceName("host", c.host.agentNumber()), "KILL"); err != nil {
 		return err
 	}
-	<-a.done
+	<-a.Done()
 	return nil
 }
 

@@ -15,6 +15,8 @@ import (
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/pkg/stdcopy"
+
+	"github.com/capstan-dev/capstan/internal/task"
 )
 
 // logConfig selects a log driver whose logs can be read. The engine's default
@@ -37,7 +39,7 @@ func (c *Cluster) Logs(ctx context.Context, dir string) error {
 			}
 			return nil
 		}
-		return runAll(
+		return task.All(
 			func() error { return save(n.HolderID, "holder", nil) },
 			func() error {
 				name := "server"

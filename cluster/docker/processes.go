@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"github.com/capstan-dev/capstan/cluster"
-	onhost "github.com/capstan-dev/capstan/cluster/internal/agent/host"
+	onhost "github.com/capstan-dev/capstan/internal/agent/host"
 )
 
 // stopTimeout is the time limit for a graceful shutdown.
@@ -265,7 +265,7 @@ func (p *Processes) runningState(ctx context.Context, node, id string) (cluster.
 		return cluster.Running, nil
 	}
 	var process onhost.Process
-	if err := a.call(ctx, onhost.VerbProcess, onhost.Container{Container: id}, &process); err != nil {
+	if err := a.Call(ctx, onhost.VerbProcess, onhost.Container{Container: id}, &process); err != nil {
 		return "", fmt.Errorf("%s: check the server process: %w", node, err)
 	}
 	switch {

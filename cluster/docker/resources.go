@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"github.com/capstan-dev/capstan/cluster"
-	onhost "github.com/capstan-dev/capstan/cluster/internal/agent/host"
+	onhost "github.com/capstan-dev/capstan/internal/agent/host"
 )
 
 const (
@@ -143,7 +143,7 @@ func (r *Resources) Usage(ctx context.Context, node string) (u cluster.Usage, er
 // the limits in the engine's settings.
 func (r *Resources) limitsInForce(ctx context.Context, id string) (now onhost.Limited, err error) {
 	if a := r.c.host.runningAgent(); a != nil {
-		err := a.call(ctx, onhost.VerbLimited, onhost.Container{Container: id}, &now)
+		err := a.Call(ctx, onhost.VerbLimited, onhost.Container{Container: id}, &now)
 		return now, err
 	}
 	got, err := r.c.e.api.ContainerInspect(ctx, id)

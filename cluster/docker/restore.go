@@ -12,7 +12,8 @@ import (
 	"github.com/docker/docker/api/types/volume"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/cluster/internal/agent"
+	"github.com/capstan-dev/capstan/internal/agent"
+	"github.com/capstan-dev/capstan/internal/task"
 )
 
 // When a cluster ends, containers that capstan did not start must be as before.
@@ -132,7 +133,7 @@ func (e *Engine) restartGuests(ctx context.Context, id string) error {
 			return nil
 		})
 	}
-	return runAll(restarts...)
+	return task.All(restarts...)
 }
 
 // networkHost returns the id of the container whose network another container
@@ -172,8 +173,8 @@ func (e *Engine) endAgent(ctx context.Context, id string) error {
 		if err != nil {
 			return err
 		}
-		defer a.close()
-		if err := a.call(ctx, agent.VerbRenew, agent.None{}, nil); err != nil {
+		defer a.Close()
+		if err := a.Call(ctx, agent.VerbRenew, agent.None{}, nil); err != nil {
 			return err
 		}
 	}

@@ -11,9 +11,9 @@ import (
 
 	"github.com/docker/docker/pkg/stdcopy"
 
-	"github.com/capstan-dev/capstan/cluster/internal/agent"
-	"github.com/capstan-dev/capstan/cluster/internal/agent/host"
-	"github.com/capstan-dev/capstan/cluster/internal/agent/links"
+	"github.com/capstan-dev/capstan/internal/agent"
+	"github.com/capstan-dev/capstan/internal/agent/host"
+	"github.com/capstan-dev/capstan/internal/agent/links"
 )
 
 // agentLinger is how long an agent continues to run after the harness has died.

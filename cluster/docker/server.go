@@ -18,7 +18,7 @@ import (
 	"github.com/docker/docker/api/types/volume"
 
 	"github.com/capstan-dev/capstan/cluster"
-	onhost "github.com/capstan-dev/capstan/cluster/internal/agent/host"
+	onhost "github.com/capstan-dev/capstan/internal/agent/host"
 )
 
 // startServer creates and starts the container of the node's server.
@@ -244,8 +244,8 @@ func (c *Cluster) Alive(ctx context.Context, nodes ...string) error {
 		switch {
 		case !s.Running:
 			return fmt.Errorf("%s: server is dead %s", n.Name, c.e.howEnded(ctx, n.ServerID(), s))
-		case n.agent != nil && n.agent.goneError() != nil:
-			return fmt.Errorf("%w; the node has lost its network", n.agent.goneError())
+		case n.agent != nil && n.agent.GoneError() != nil:
+			return fmt.Errorf("%w; the node has lost its network", n.agent.GoneError())
 		}
 		return nil
 	})

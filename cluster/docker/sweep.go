@@ -18,6 +18,8 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/volume"
+
+	"github.com/capstan-dev/capstan/internal/task"
 )
 
 // startupGrace protects runs that are just starting. If it is unknown whether
@@ -276,8 +278,8 @@ func (e *Engine) removeAll(ctx context.Context, inv inventory) (Removed, error) 
 	// End the agents of containers that capstan did not start, and only then
 	// start these containers again. Otherwise, an agent would follow its
 	// restarted container.
-	err := errors.Join(runAll(guests...), e.restoreContainers(ctx, inv.volumes), runAll(joined...), runAll(servers...), runAll(agents...), e.unmount(ctx, inv.volumes),
-		runAll(holders...), runAll(networks...), runAll(volumes...), images())
+	err := errors.Join(task.All(guests...), e.restoreContainers(ctx, inv.volumes), task.All(joined...), task.All(servers...), task.All(agents...), e.unmount(ctx, inv.volumes),
+		task.All(holders...), task.All(networks...), task.All(volumes...), images())
 	return r, err
 }
 
@@ -392,7 +394,7 @@ func (e *Engine) removeVolume(ctx context.Context, name string) error {
 		if !cerrdefs.IsConflict(err) || try == volumeTrials {
 			return err
 		}
-		if err := sleep(ctx, 200*time.Millisecond); err != nil {
+		if err := task.Sleep(ctx, 200*time.Millisecond); err != nil {
 			return err
 		}
 	}

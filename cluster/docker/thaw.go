@@ -7,16 +7,14 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"os/exec"
 	"sync"
 	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types"
 
-	"github.com/capstan-dev/capstan/cluster/internal/agent"
+	"github.com/capstan-dev/capstan/internal/agent"
 )
 
 // The engine pauses containers, and only the engine can resume them properly. If
@@ -37,7 +35,7 @@ type thawAgent struct {
 	c *Cluster
 
 	mu    sync.Mutex
-	agent *agentPipe
+	agent *agent.Pipe
 }
 
 // call sends a request to the thaw agent. A container can be paused without this
@@ -45,17 +43,17 @@ type thawAgent struct {
 func (t *thawAgent) call(ctx context.Context, verb, id string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if (t.agent == nil || t.agent.isGone()) && verb == verbRelease {
+	if (t.agent == nil || t.agent.IsGone()) && verb == verbRelease {
 		return
 	}
 	var err error
-	if t.agent == nil || t.agent.isGone() {
+	if t.agent == nil || t.agent.IsGone() {
 		if t.agent, err = t.start(ctx); err != nil {
 			t.agent = nil
 		}
 	}
 	if err == nil {
-		err = t.agent.call(ctx, verb, id, nil)
+		err = t.agent.Call(ctx, verb, id, nil)
 	}
 	if err != nil {
 		t.c.log.Warn("a paused server stays paused if this process hangs", "err", err)
@@ -66,11 +64,11 @@ func (t *thawAgent) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.agent != nil {
-		t.agent.close()
+		t.agent.Close()
 	}
 }
 
-func (t *thawAgent) start(ctx context.Context) (*agentPipe, error) {
+func (t *thawAgent) start(ctx context.Context) (*agent.Pipe, error) {
 	p, err := t.c.e.program(ctx)
 	if err != nil {
 		return nil, err
@@ -89,23 +87,18 @@ func (t *thawAgent) start(ctx context.Context) (*agentPipe, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	a := newAgentPipe("thaw", types.HijackedResponse{Conn: pipeConn{in: in}, Reader: bufio.NewReader(out)}, t.c.log)
+	a := newAgentPipe("thaw", processInput{in}, bufio.NewReader(out), t.c.log)
 	go func() {
-		<-a.done
+		<-a.Done()
 		_ = cmd.Wait() // its exit code does not matter
 	}()
 	return a, t.c.startLease(ctx, a)
 }
 
-// pipeConn is the part of a net.Conn that an agentPipe uses to write.
-type pipeConn struct {
-	net.Conn
-	in io.WriteCloser
-}
+// processInput is the agent.Input of a child process.
+type processInput struct{ io.WriteCloser }
 
-func (p pipeConn) Write(b []byte) (int, error)      { return p.in.Write(b) }
-func (p pipeConn) Close() error                     { return p.in.Close() }
-func (p pipeConn) SetWriteDeadline(time.Time) error { return nil }
+func (processInput) SetWriteDeadline(time.Time) error { return nil }
 
 // thawPart is the agent.Part of the thaw agent.
 type thawPart struct {

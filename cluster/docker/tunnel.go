@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/capstan-dev/capstan/internal/agent"
 )
 
 // tunnel is an SSH connection to the machine of an engine. It leads to the
@@ -23,7 +25,7 @@ type tunnel struct {
 	target []string
 	input  io.Closer // ssh ends when its input ends, even if this process was killed
 	ended  <-chan error
-	stderr tailBuffer
+	stderr agent.Tail
 
 	mu    sync.Mutex
 	local map[string]string // for each address on the engine's machine, the address on this machine
@@ -87,7 +89,7 @@ func openTunnel(ctx context.Context, host string) (*tunnel, error) {
 		err = ctx.Err()
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("connect over ssh: %w%s", err, t.stderr.quote()), t.close())
+		return nil, errors.Join(fmt.Errorf("connect over ssh: %w%s", err, t.stderr.Quote()), t.close())
 	}
 	return t, nil
 }

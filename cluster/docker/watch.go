@@ -17,6 +17,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/internal/task"
 )
 
 // serverWatch reports what happens to the servers of a cluster without
@@ -175,7 +176,7 @@ const processEvery = 200 * time.Millisecond
 // SIGSTOP, until ctx ends.
 func (w *serverWatch) watchProcesses(ctx context.Context) {
 	pids := map[string]int{} // by container
-	for sleep(ctx, processEvery) == nil {
+	for task.Sleep(ctx, processEvery) == nil {
 		for _, n := range w.c.Nodes {
 			id := n.ServerID()
 			state := processState(pids[id], id)

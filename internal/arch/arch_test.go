@@ -24,7 +24,7 @@ const module = "github.com/capstan-dev/capstan"
 // import only packages from lower rows, and the packages of the folders that
 // contain it.
 var layers = [][]string{
-	{"history", "internal/chance", "internal/jsonvalue", "internal/number", "internal/suggest", "internal/testneeds", "reports/internal/junit"},
+	{"history", "internal/chance", "internal/jsonvalue", "internal/number", "internal/suggest", "internal/task", "internal/testneeds", "reports/internal/junit"},
 	{"checker/phase", "checker/operations", "checker/isolation", "internal/testbrowser"},
 	{"checker/internal/linear/spec", "checker/internal/linear/ranks"},
 	{"checker/internal/linear"}, // the deciders
@@ -37,9 +37,12 @@ var layers = [][]string{
 	{"plan/yamlnode"},
 	{"checker", "workloads/gen", "cluster", "plan"},
 	{"checker/early", "checker/strength", "internal/transcript"},
-	{"cluster/internal/agent/fusefs"},
-	{"cluster/internal/agent"},
+	{"internal/agent/fusefs"},
+	{"internal/agent"},
+	{"internal/agent/pod"},
+	{"internal/linknet"},
 	{"workloads", "nemesis", "cluster/docker", "cluster/external", "cluster/sim"},
+	{"internal/kubernetes"},
 	{"workloads/longfork", "workloads/sequential"}, // they use the interfaces of other workloads
 	{"targets"},
 	{"targets/deploy", "targets/internal"},
@@ -62,7 +65,8 @@ var layers = [][]string{
 // reasons.
 var fences = map[string]struct{ folder, why string }{
 	"github.com/docker/docker":                 {"cluster/docker", "the client library must be replaceable in one folder"},
-	"github.com/hanwen/go-fuse":                {"cluster/internal/agent/fusefs", "only one package is a file system"},
+	"k8s.io/":                                  {"internal/kubernetes", "the client library must be replaceable in one folder"},
+	"github.com/hanwen/go-fuse":                {"internal/agent/fusefs", "only one package is a file system"},
 	"github.com/spf13/cobra":                   {"cmd", "only the command line knows flags"},
 	"github.com/jackc/pgx":                     {"targets/postgres", "a driver belongs to its target"},
 	"github.com/go-sql-driver/mysql":           {"targets/mysql", "a driver belongs to its target"},

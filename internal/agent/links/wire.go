@@ -43,7 +43,12 @@ type Hello struct {
 	Name string
 	// Port is the UDP port of the canaries.
 	Port int
+	// CanariesOnly is true if the agent gets no rules. It then needs no privileges.
+	CanariesOnly bool
 }
+
+// MaxName is the maximum length of the name in a Hello.
+const MaxName = textSize
 
 // Facts contains the properties of the kernel and the network that the agent
 // has found out.

@@ -13,6 +13,9 @@ import (
 func (p *part) Close() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.guest {
+		return nil
+	}
 	names, err := devices()
 	netem{devices: names}.removeLeftovers()
 	for _, kind := range []string{"nft", "legacy"} {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capstan-dev/capstan/cluster/internal/agent/fusefs"
+	"github.com/capstan-dev/capstan/internal/agent/fusefs"
 )
 
 // TestReadersSeeWhatWasWritten checks that a reader sees all data that was

@@ -3,7 +3,7 @@
 package host
 
 import (
-	"github.com/capstan-dev/capstan/cluster/internal/agent"
+	"github.com/capstan-dev/capstan/internal/agent"
 )
 
 // Host supports no faults on this operating system, because containers run on

@@ -6,7 +6,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/capstan-dev/capstan/cluster/internal/agent"
+	"github.com/capstan-dev/capstan/internal/agent"
 )
 
 // New returns a part that supports no faults. Agents only run in containers, on

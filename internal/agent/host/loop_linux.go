@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capstan-dev/capstan/cluster/internal/agent/fusefs"
+	"github.com/capstan-dev/capstan/internal/agent/fusefs"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capstan-dev/capstan/cluster/internal/agent/fusefs"
+	"github.com/capstan-dev/capstan/internal/agent/fusefs"
 	"github.com/capstan-dev/capstan/internal/testneeds"
 )
 

@@ -9,13 +9,14 @@ import (
 	"sync"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/cluster/internal/agent"
+	"github.com/capstan-dev/capstan/internal/agent"
 )
 
 // part cuts and shapes the links of one node.
 type part struct {
 	mu         sync.Mutex // one change at a time
 	port       int
+	guest      bool // true if the rules in this network namespace belong to somebody else
 	firewall   *firewall
 	why        error // why there is no IPv6
 	mechanisms mechanisms
@@ -51,7 +52,7 @@ func (p *part) hello(_ context.Context, h Hello) (Facts, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f, err := p.setUp(h)
-	if err != nil {
+	if err != nil || h.CanariesOnly {
 		return f, err
 	}
 	if f.Addrs, err = addresses(); err != nil {
@@ -86,9 +87,9 @@ func (p *part) setUp(h Hello) (f Facts, err error) {
 		p.station, err = NewStation(h.Name,
 			netip.AddrPortFrom(netip.IPv4Unspecified(), uint16(h.Port)),
 			netip.AddrPortFrom(netip.IPv6Unspecified(), uint16(h.Port)))
-		if err != nil {
-			return f, err
-		}
+	}
+	if p.guest = err != nil || h.CanariesOnly; p.guest {
+		return f, err
 	}
 	if p.firewall == nil {
 		if p.firewall, p.why, err = newFirewall(); err != nil {

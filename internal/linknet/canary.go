@@ -1,4 +1,4 @@
-package docker
+package linknet
 
 import (
 	"context"
@@ -12,7 +12,8 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/cluster/internal/agent/links"
+	"github.com/capstan-dev/capstan/internal/agent/links"
+	"github.com/capstan-dev/capstan/internal/task"
 )
 
 const (
@@ -37,7 +38,7 @@ const (
 // The type arrivals records which canaries have arrived.
 type arrivals struct {
 	mu   sync.Mutex
-	seen map[canaryPath]cluster.Quality
+	seen map[canaryPath]links.Arrival
 }
 
 // canaryPath is a link over one IP version. Canaries test both versions
@@ -68,10 +69,10 @@ func (w *Network) Probe(ctx context.Context) (cluster.Reach, error) {
 	for _, l := range w.links() {
 		v4, v6 := got.arrived(canaryPath{l, false}), got.arrived(canaryPath{l, true})
 		reach[l] = v4 || v6
-		if !reach[l] && want.Cut[l] == cluster.Open && w.isAbsent != nil {
+		if !reach[l] && want.Cut[l] == cluster.Open {
 			// If a node is gone, its links cannot be measured. These links
 			// count as open, because capstan did not cut them.
-			reach[l] = w.isAbsent(ctx, l.From) || w.isAbsent(ctx, l.To)
+			reach[l] = w.endIsAbsent(ctx, l)
 		}
 		if w.hasV6(l) && v4 != v6 {
 			mixed = append(mixed, fmt.Errorf("%s to %s: IPv4 passes: %t, IPv6 passes: %t", l.From, l.To, v4, v6))
@@ -110,12 +111,12 @@ func (w *Network) sendCanaries(ctx context.Context, want cluster.LinkState) (*ar
 		if open && round >= least || round >= most {
 			break
 		}
-		if err := sleep(ctx, canaryPause); err != nil {
+		if err := task.Sleep(ctx, canaryPause); err != nil {
 			return got, err
 		}
 	}
 	for end := time.Now().Add(late); w.missingPaths(got, want) != nil && time.Now().Before(end); {
-		if err := sleep(ctx, canaryPause); err != nil {
+		if err := task.Sleep(ctx, canaryPause); err != nil {
 			return got, err
 		}
 		if err := w.collectArrivals(ctx, f, got); err != nil {
@@ -146,35 +147,18 @@ func maxDelay(s cluster.Shape) time.Duration {
 	return min(s.Delay+6*s.Jitter+200*time.Millisecond, settleTime)
 }
 
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
-}
-
 func newBatch() links.CanaryBatch {
 	return links.CanaryBatch{Nonce: strings.ToLower(rand.Text()), Count: 1}
 }
 
 // sendRound sends one canary over every path, and then collects the arrivals.
-// Without a delay on the link, canaries arrive before the receivers are asked,
-// because all nodes are on one host. Delayed canaries are collected in the next
-// round.
+// Without a delay on the link, canaries usually arrive before the receivers are
+// asked. Delayed canaries are collected in the next round.
 func (w *Network) sendRound(ctx context.Context, f links.CanaryBatch, got *arrivals) error {
-	if w.clients != nil {
-		own := f
-		own.Targets = w.canaryTargets(cluster.Clients)
-		w.clients.Send(own, canaryPort, ctx.Done())
-	}
-	err := w.forEachMember(func(m *member) error {
+	err := w.forEachStation(func(name string, s station) error {
 		f := f
-		f.Targets = w.canaryTargets(m.name)
-		return m.agent.call(ctx, links.VerbSend, f, nil)
+		f.Targets = w.canaryTargets(name)
+		return s.send(ctx, f)
 	})
 	if err != nil {
 		return err
@@ -184,16 +168,17 @@ func (w *Network) sendRound(ctx context.Context, f links.CanaryBatch, got *arriv
 
 // collectArrivals asks all receivers which canaries have arrived.
 func (w *Network) collectArrivals(ctx context.Context, f links.CanaryBatch, got *arrivals) error {
-	if w.clients != nil {
-		got.record(cluster.Clients, w.clients.Arrivals(f.Nonce))
+	names := map[string]string{cluster.Clients: cluster.Clients}
+	for _, m := range w.allMembers() {
+		names[senderName(m.Name)] = m.Name
 	}
-	return w.forEachMember(func(m *member) error {
-		var as []links.Arrival
-		if err := m.agent.call(ctx, links.VerbSeen, f.Nonce, &as); err != nil {
-			return err
+	return w.forEachStation(func(name string, s station) error {
+		as, err := s.arrivals(ctx, f.Nonce)
+		for i := range as {
+			as[i].From = names[as[i].From]
 		}
-		got.record(m.name, as)
-		return nil
+		got.record(name, as)
+		return err
 	})
 }
 
@@ -201,12 +186,9 @@ func (w *Network) collectArrivals(ctx context.Context, f links.CanaryBatch, got 
 func (w *Network) forgetCanaries(f links.CanaryBatch) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	if w.clients != nil {
-		w.clients.Forget(f.Nonce)
-	}
 	// Ignore errors: an agent that does not answer deletes the data later by
 	// itself, and other calls report that the agent has ended.
-	_ = w.forEachMember(func(m *member) error { return m.agent.call(ctx, links.VerbForget, f.Nonce, nil) })
+	_ = w.forEachStation(func(_ string, s station) error { return s.forget(ctx, f.Nonce) })
 }
 
 // canaryTargets returns the addresses to which a node or the harness sends
@@ -214,16 +196,16 @@ func (w *Network) forgetCanaries(f links.CanaryBatch) {
 func (w *Network) canaryTargets(from string) []netip.Addr {
 	var addrs []netip.Addr
 	for _, m := range w.members() {
-		if m.name == from {
+		if m.Name == from {
 			continue
 		}
-		addrs = append(addrs, m.ip)
-		if w.v6 && m.ip6.IsValid() {
-			addrs = append(addrs, m.ip6)
+		addrs = append(addrs, m.IP)
+		if w.v6 && m.IP6.IsValid() {
+			addrs = append(addrs, m.IP6)
 		}
 	}
 	if from != cluster.Clients && w.clients != nil {
-		addrs = append(addrs, w.clients.Addrs()...)
+		addrs = append(addrs, w.clients.addresses()...)
 	}
 	return addrs
 }
@@ -232,8 +214,8 @@ func (w *Network) canaryTargets(from string) []netip.Addr {
 // the clients if they can be measured.
 func (w *Network) links() []cluster.Link {
 	var nodes []string
-	for _, m := range w.members() {
-		nodes = append(nodes, m.name)
+	for _, m := range w.allMembers() {
+		nodes = append(nodes, m.Name)
 	}
 	ls := cluster.Links(nodes)
 	if w.clients == nil {
@@ -265,7 +247,7 @@ func (w *Network) hasV6(l cluster.Link) bool {
 // has arrived.
 func (w *Network) missingPaths(got *arrivals, want cluster.LinkState) (ps []canaryPath) {
 	for _, p := range w.paths() {
-		if want.Cut[p.Link] == cluster.Open && !got.arrived(p) {
+		if want.Cut[p.Link] == cluster.Open && !got.arrived(p) && !w.endIsAway(p.Link) {
 			ps = append(ps, p)
 		}
 	}
@@ -276,10 +258,10 @@ func (g *arrivals) record(to string, as []links.Arrival) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.seen == nil {
-		g.seen = map[canaryPath]cluster.Quality{}
+		g.seen = map[canaryPath]links.Arrival{}
 	}
 	for _, a := range as {
-		g.seen[canaryPath{cluster.Link{From: a.From, To: to}, a.V6}] = a.Quality
+		g.seen[canaryPath{cluster.Link{From: a.From, To: to}, a.V6}] = a
 	}
 }
 
@@ -289,9 +271,9 @@ func (g *arrivals) arrived(p canaryPath) bool {
 	return g.seen[p].Arrived > 0
 }
 
-// waitForLinks waits until canaries arrive over all links of a new network. If
+// WaitForLinks waits until canaries arrive over all links of a new network. If
 // IPv6 does not work in time, the network no longer uses IPv6 canaries.
-func (w *Network) waitForLinks(ctx context.Context, v6 bool) error {
+func (w *Network) WaitForLinks(ctx context.Context, v6 bool) error {
 	if w.v6 = v6; v6 {
 		if missing, err := w.awaitCanaries(ctx, settleTime6); err != nil {
 			w.v6 = false
@@ -301,41 +283,11 @@ func (w *Network) waitForLinks(ctx context.Context, v6 bool) error {
 	if missing, err := w.awaitCanaries(ctx, settleTime); err != nil {
 		return fmt.Errorf("wait for canaries over all links, missing %v: %w", missing, err)
 	}
-	if err := w.prepareClientCanaries(ctx); err != nil {
-		w.log.Info("the links between clients and nodes cannot be probed", "cause", err)
-		w.whyNoClients = err
-	}
 	return nil
 }
 
-// prepareClientCanaries prepares the harness to send and receive canaries.
-// prepareClientCanaries uses the addresses from which the harness reaches the
-// nodes. If the engine runs in a virtual machine, the machine of the harness
-// does not have these addresses.
-func (w *Network) prepareClientCanaries(ctx context.Context) error {
-	var at []netip.AddrPort
-	for _, a := range w.gateways {
-		at = append(at, netip.AddrPortFrom(a, canaryPort))
-	}
-	s, err := links.NewStation(cluster.Clients, at...)
-	if err != nil {
-		return fmt.Errorf("the network of the nodes is not on this machine, or the engine runs without root: %w", err)
-	}
-	w.clients = s
-	if missing, err := w.awaitCanaries(ctx, clientsTime); err != nil {
-		s.Close()
-		w.clients = nil
-		return fmt.Errorf("no canaries over %v: %w", missing, err)
-	}
-	return nil
-}
-
-// close closes the sockets that this process uses for canaries.
-func (w *Network) close() {
-	if w.clients != nil {
-		w.clients.Close()
-	}
-}
+// UsesIPv6 returns true if canaries also use IPv6.
+func (w *Network) UsesIPv6() bool { return w.v6 }
 
 // awaitCanaries sends canaries until one has arrived on every path, or until
 // the time limit. awaitCanaries returns the paths on which no canary has
@@ -351,7 +303,7 @@ func (w *Network) awaitCanaries(ctx context.Context, limit time.Duration) ([]can
 		if err != nil || missing == nil {
 			return missing, err
 		}
-		if err := sleep(ctx, canaryPause); err != nil {
+		if err := task.Sleep(ctx, canaryPause); err != nil {
 			return missing, err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capstan-dev/capstan/cluster/internal/agent"
+	"github.com/capstan-dev/capstan/internal/agent"
 )
 
 // fake is a part that counts its heals. They fail if broken is true.

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capstan-dev/capstan/cluster/internal/agent/host"
+	"github.com/capstan-dev/capstan/internal/agent/host"
 	"github.com/capstan-dev/capstan/internal/testneeds"
 )
 

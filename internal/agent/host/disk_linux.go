@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capstan-dev/capstan/cluster/internal/agent"
-	"github.com/capstan-dev/capstan/cluster/internal/agent/fusefs"
+	"github.com/capstan-dev/capstan/internal/agent"
+	"github.com/capstan-dev/capstan/internal/agent/fusefs"
 )
 
 // backing is a file system for one volume, in which the agent can cause disk

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/capstan-dev/capstan/cluster/internal/agent"
+	"github.com/capstan-dev/capstan/internal/agent"
 )
 
 // Host is the agent.Part for processes, clocks, disks and limits.

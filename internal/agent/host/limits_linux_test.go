@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capstan-dev/capstan/cluster/internal/agent/host"
+	"github.com/capstan-dev/capstan/internal/agent/host"
 )
 
 // TestLimits checks limits in both versions of control groups. Only limits

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capstan-dev/capstan/cluster/internal/agent/host"
+	"github.com/capstan-dev/capstan/internal/agent/host"
 )
 
 // TestCode executes the injected machine code.

@@ -1,4 +1,4 @@
-package docker
+package linknet
 
 import (
 	"context"
@@ -8,15 +8,19 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/cluster/internal/agent/links"
+	"github.com/capstan-dev/capstan/internal/agent/links"
+	"github.com/capstan-dev/capstan/internal/task"
 )
 
-// Measure implements cluster.Network. Measure uses IPv4 canaries. Senders and
-// receivers read the same clock, that of the host. Measure returns an error if
+// Measure implements cluster.Network. Measure uses IPv4 canaries. If senders and
+// receivers read different clocks, Measure corrects the latencies. Measure returns an error if
 // a link cannot be measured. Measure leaves out the links of a node whose container
 // does not run, because the network of this container has ended.
 func (w *Network) Measure(ctx context.Context, ls []cluster.Link, count int, over time.Duration) (all map[cluster.Link]cluster.Quality, err error) {
 	err = w.measureWithAgents(ctx, func() error {
+		if err := w.CompareClocks(ctx); err != nil {
+			return err
+		}
 		all, err = w.measureOnce(ctx, ls, count, over)
 		return err
 	})
@@ -58,13 +62,13 @@ func (w *Network) measureOnce(ctx context.Context, ls []cluster.Link, count int,
 			break
 		}
 		complete = !missing && round > 0 // read once more, because duplicates may still arrive
-		if err := sleep(ctx, canaryPause); err != nil {
+		if err := task.Sleep(ctx, canaryPause); err != nil {
 			return nil, fmt.Errorf("measure links: %w", err)
 		}
 	}
 	for _, l := range ls {
-		q := got.seen[canaryPath{l, false}]
-		if q.Arrived == 0 && w.isAbsent != nil && (w.isAbsent(ctx, l.From) || w.isAbsent(ctx, l.To)) {
+		q := w.clocks.correct(l, got.seen[canaryPath{l, false}].Quality)
+		if q.Arrived == 0 && w.endIsAbsent(ctx, l) {
 			continue
 		}
 		q.Sent = count
@@ -97,37 +101,42 @@ func (w *Network) sendBatch(ctx context.Context, f links.CanaryBatch, ls []clust
 	targets := map[string][]netip.Addr{}
 	for _, l := range ls {
 		for _, m := range w.members() {
-			if m.name == l.To {
-				targets[l.From] = append(targets[l.From], m.ip)
+			if m.Name == l.To {
+				targets[l.From] = append(targets[l.From], m.IP)
 			}
 		}
 		if l.To == cluster.Clients {
-			targets[l.From] = append(targets[l.From], w.clientAddress(l.From))
+			targets[l.From] = append(targets[l.From], w.clientAddress())
 		}
 	}
-	return runAll(
-		func() error {
-			if ts := targets[cluster.Clients]; ts != nil {
-				f := f
-				f.Targets = ts
-				w.clients.Send(f, canaryPort, ctx.Done())
-			}
-			return ctx.Err()
-		},
-		func() error {
-			return w.forEachMember(func(m *member) error {
-				if targets[m.name] == nil {
-					return nil
-				}
-				f := f
-				f.Targets = targets[m.name]
-				return m.agent.call(ctx, links.VerbSend, f, nil)
-			})
-		})
+	return w.forEachStation(func(name string, s station) error {
+		if targets[name] == nil {
+			return nil
+		}
+		f := f
+		f.Targets = targets[name]
+		return s.send(ctx, f)
+	})
+}
+
+// Send sends `count` canaries over each of the links, spread over the given time.
+// It returns a function that reports what has arrived so far, with times by the
+// clocks of the agents.
+func (w *Network) Send(ctx context.Context, ls []cluster.Link, count int, over time.Duration) (func(context.Context) (map[cluster.Link]links.Arrival, error), error) {
+	f := newBatch()
+	f.Count, f.Millis = count, int(over.Milliseconds())
+	return func(ctx context.Context) (map[cluster.Link]links.Arrival, error) {
+		got, all := &arrivals{}, map[cluster.Link]links.Arrival{}
+		err := w.collectArrivals(ctx, f, got)
+		for p, a := range got.seen {
+			all[p.Link] = a
+		}
+		return all, err
+	}, w.sendBatch(ctx, f, ls)
 }
 
 // clientAddress returns the address of the harness on a node's network.
-func (w *Network) clientAddress(string) netip.Addr {
-	addrs := w.clients.Addrs()
-	return addrs[slices.IndexFunc(addrs, netip.Addr.Is4)]
+func (w *Network) clientAddress() netip.Addr {
+	addrs := w.clients.addresses()
+	return addrs[max(0, slices.IndexFunc(addrs, netip.Addr.Is4))]
 }

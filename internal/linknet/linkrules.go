@@ -1,4 +1,4 @@
-package docker
+package linknet
 
 import (
 	"cmp"
@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/cluster/internal/agent/links"
+	"github.com/capstan-dev/capstan/internal/agent/links"
 )
 
 func cutLinks(want cluster.LinkState) (ls []cluster.Link) {
@@ -37,6 +37,9 @@ func isHealed(want cluster.LinkState) bool {
 func (w *Network) nodeRules(want cluster.LinkState) (map[string]links.Rules, error) {
 	rules := map[string]links.Rules{}
 	for _, l := range affectedLinks(want) {
+		if w.endIsAway(l) {
+			continue
+		}
 		from, to := w.addresses(l.From), w.addresses(l.To)
 		if from == nil || to == nil || l.From == l.To {
 			return nil, fmt.Errorf("no link from %q to %q", l.From, l.To)
@@ -94,7 +97,7 @@ func (w *Network) addRule(rules map[string]links.Rules, l cluster.Link, out bool
 	}
 	rule.Peer, rule.Addrs = peer, w.addresses(peer)
 	r := rules[node]
-	if peer == cluster.Clients && w.openToOthers {
+	if peer == cluster.Clients && w.OpenToOthers {
 		rule.Addrs, r.Friends = []netip.Addr{{}}, w.otherAddresses(node)
 	}
 	if err := w.agentFacts(node).Supports(rule, out); err != nil {
@@ -181,7 +184,7 @@ func (w *Network) Mechanism(l cluster.Link, s cluster.Shape) string {
 func affectedLinks(want cluster.LinkState) []cluster.Link {
 	ls := slices.AppendSeq(slices.Collect(maps.Keys(want.Cut)), maps.Keys(want.Shape))
 	slices.SortFunc(ls, func(a, b cluster.Link) int {
-		return cmp.Or(compareNatural(a.From, b.From), compareNatural(a.To, b.To))
+		return cmp.Or(CompareNames(a.From, b.From), CompareNames(a.To, b.To))
 	})
 	return slices.Compact(ls)
 }
@@ -191,10 +194,10 @@ func affectedLinks(want cluster.LinkState) []cluster.Link {
 func (w *Network) closeDetours(rules map[string]links.Rules, node, peer string) {
 	r := rules[node]
 	for _, m := range w.members() {
-		if m.name != peer {
+		if m.Name != peer {
 			continue
 		}
-		for _, p := range m.published {
+		for _, p := range m.Published {
 			at := []netip.Addr{p.At.Addr()}
 			if p.At.Addr().IsUnspecified() {
 				at = w.hostAddresses(p.At.Addr().Is4())
@@ -213,7 +216,7 @@ func (w *Network) closeDetours(rules map[string]links.Rules, node, peer string) 
 // hostAddresses returns the addresses of one IP version at which nodes reach the
 // engine's machine.
 func (w *Network) hostAddresses(v4 bool) (all []netip.Addr) {
-	for _, a := range slices.Concat(w.hostAddrs, w.gateways, machineAddresses()) {
+	for _, a := range slices.Concat(w.HostAddrs, w.Gateways, machineAddresses()) {
 		if a.Is4() == v4 && !slices.Contains(all, a) {
 			all = append(all, a)
 		}
@@ -251,7 +254,7 @@ func machineAddresses() (all []netip.Addr) {
 // otherAddresses returns the addresses of all other nodes.
 func (w *Network) otherAddresses(node string) (all []netip.Addr) {
 	for _, m := range w.members() {
-		if m.name != node {
+		if m.Name != node {
 			all = append(all, m.addrs...)
 		}
 	}
@@ -262,7 +265,7 @@ func (w *Network) otherAddresses(node string) (all []netip.Addr) {
 // network.
 func (w *Network) agentFacts(name string) links.Facts {
 	for _, m := range w.members() {
-		if m.name == name {
+		if m.Name == name {
 			return m.facts
 		}
 	}
@@ -273,10 +276,10 @@ func (w *Network) agentFacts(name string) links.Facts {
 // result is nil if there is no such node.
 func (w *Network) addresses(name string) []netip.Addr {
 	if name == cluster.Clients {
-		return w.gateways
+		return w.Gateways
 	}
 	for _, m := range w.members() {
-		if m.name == name {
+		if m.Name == name {
 			return m.addrs
 		}
 	}

@@ -1,0 +1,116 @@
+package linknet
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"net/netip"
+
+	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/internal/agent"
+	"github.com/capstan-dev/capstan/internal/agent/links"
+	"github.com/capstan-dev/capstan/internal/task"
+)
+
+// station sends and receives the canaries of a node or of the clients.
+type station interface {
+	send(context.Context, links.CanaryBatch) error
+	arrivals(ctx context.Context, nonce string) ([]links.Arrival, error)
+	forget(ctx context.Context, nonce string) error
+	addresses() []netip.Addr
+}
+
+func (m *Member) send(ctx context.Context, f links.CanaryBatch) error {
+	return m.Agent.Call(ctx, links.VerbSend, f, nil)
+}
+
+func (m *Member) arrivals(ctx context.Context, nonce string) (all []links.Arrival, err error) {
+	err = m.Agent.Call(ctx, links.VerbSeen, nonce, &all)
+	return all, err
+}
+
+func (m *Member) forget(ctx context.Context, nonce string) error {
+	return m.Agent.Call(ctx, links.VerbForget, nonce, nil)
+}
+
+func (m *Member) addresses() []netip.Addr { return []netip.Addr{m.IP} }
+
+// localStation is a station in this process.
+type localStation struct{ *links.Station }
+
+func (s localStation) send(ctx context.Context, f links.CanaryBatch) error {
+	s.Send(f, CanaryPort, ctx.Done())
+	return ctx.Err()
+}
+
+func (s localStation) arrivals(_ context.Context, nonce string) ([]links.Arrival, error) {
+	return s.Arrivals(nonce), nil
+}
+
+func (s localStation) forget(_ context.Context, nonce string) error {
+	s.Forget(nonce)
+	return nil
+}
+
+func (s localStation) addresses() []netip.Addr { return s.Addrs() }
+
+// forEachStation runs f for all nodes and for the clients, in parallel.
+func (w *Network) forEachStation(f func(name string, s station) error) error {
+	return task.All(
+		func() error { return w.forEachMember(func(m *Member) error { return f(m.Name, m) }) },
+		func() error {
+			if w.clients == nil {
+				return nil
+			}
+			return f(cluster.Clients, w.clients)
+		})
+}
+
+// senderName returns the name of a node in the form that fits into a canary.
+func senderName(node string) string {
+	if len(node) <= links.MaxName {
+		return node
+	}
+	return fmt.Sprintf("%s-%08x", node[:links.MaxName-9], crc32.ChecksumIEEE([]byte(node)))
+}
+
+// ListenForClients lets this process send and receive the canaries of the
+// clients, at the addresses in Gateways. If the engine runs in a virtual machine,
+// this machine does not have these addresses. After an error, the network works,
+// but refuses faults on the links of the clients.
+func (w *Network) ListenForClients(ctx context.Context) (err error) {
+	defer func() { w.whyNoClients = err }()
+	var at []netip.AddrPort
+	for _, a := range w.Gateways {
+		at = append(at, netip.AddrPortFrom(a, CanaryPort))
+	}
+	s, err := links.NewStation(cluster.Clients, at...)
+	if err != nil {
+		return fmt.Errorf("the network of the nodes is not on this machine, or the engine runs without root: %w", err)
+	}
+	w.clients = localStation{s}
+	if missing, err := w.awaitCanaries(ctx, clientsTime); err != nil {
+		s.Close()
+		w.clients = nil
+		return fmt.Errorf("no canaries over %v: %w", missing, err)
+	}
+	return nil
+}
+
+// AddClients lets an agent send and receive the canaries of the clients. The
+// clients connect to the nodes from the address of this agent. The agents may
+// then be on several machines, see CompareClocks.
+func (w *Network) AddClients(ctx context.Context, a *agent.Pipe, ip netip.Addr) error {
+	if err := a.Call(ctx, links.VerbHello, links.Hello{Name: cluster.Clients, Port: CanaryPort, CanariesOnly: true}, nil); err != nil {
+		return err
+	}
+	w.clients, w.Gateways, w.clocks = &Member{Name: cluster.Clients, IP: ip, Agent: a}, []netip.Addr{ip}, newClocks()
+	return nil
+}
+
+// Close closes the sockets that this process uses for canaries.
+func (w *Network) Close() {
+	if s, ok := w.clients.(localStation); ok {
+		s.Close()
+	}
+}
