@@ -31,6 +31,11 @@ type Cluster struct {
 	Disks   Disks
 	Limits  Resources
 	Members *Members
+	// Pods is only set if Kubernetes restarts the servers.
+	Pods Pods
+	// Machines returns the machine on which each node runs now. The function is nil
+	// if all nodes share one machine.
+	Machines func() map[string]string
 	// Primaries asks the system which nodes believe that they are primary.
 	// There may be several primaries or none. The function is nil if the system
 	// has no primary.

@@ -271,7 +271,11 @@ func (r *running) recordRun() (err error) {
 	if r.Topology.External {
 		verb, limits = "connecting to", "; somebody else runs it, so faults can only cut off its clients"
 	}
-	r.phase("%s %s with %s, seed %d%s", verb, r.Plan.Target, number.Of(r.Plan.Nodes, "node"), r.Plan.Seed, limits)
+	what := r.Plan.Target + " with " + number.Of(r.Plan.Nodes, "node")
+	if r.Topology.Pods {
+		verb, what = "attaching to", "the pods of "+r.Plan.Target
+	}
+	r.phase("%s %s, seed %d%s", verb, what, r.Plan.Seed, limits)
 	boot, cancel := context.WithTimeoutCause(r.Stop, r.Plan.BootTimeout, fmt.Errorf("the boot-timeout of %v is over", r.Plan.BootTimeout))
 	defer cancel()
 	sys, isNew, err := r.startCluster(boot)

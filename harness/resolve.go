@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/internal/number"
 	"github.com/capstan-dev/capstan/internal/suggest"
 	"github.com/capstan-dev/capstan/nemesis"
@@ -53,7 +54,8 @@ func (s Experiment) Spec(run string, log *slog.Logger) targets.Spec {
 	return targets.Spec{
 		Topology: s.Topology.Name, Image: s.Plan.Image, Version: s.Plan.Version, Nodes: s.Plan.Nodes, Levels: s.Plan.Level, Seed: SystemSeed(s.Plan.Seed),
 		Disk: s.Plan.Disk, Memory: s.Plan.NodeMemory, CPUs: s.Plan.NodeCPUs, Clients: s.Plan.Concurrency, Endpoints: s.endpoints,
-		RunID: run, Log: log, Workload: s.Plan.Workload,
+		RunID: run, Log: log, Workload: s.Plan.Workload, OnKubernetes: s.Plan.On == plan.OnKubernetes,
+		Kubernetes: cluster.Kubernetes{Context: s.Plan.Context, Namespace: s.Plan.Namespace, AgentImage: s.Plan.AgentImage},
 	}
 }
 
@@ -120,7 +122,7 @@ func (c Catalog) Resolve(p plan.Plan) (Experiment, error) {
 		c.Faults = nemesis.ForNodes(c.Faults, s.Topology.Names)
 		p.Target = strings.TrimSuffix(s.Target.Name()+"/"+s.Topology.Name, "/")
 		p, err = fillTopology(p, s.Topology)
-		errs = append(errs, err)
+		errs = append(errs, err, s.placeNodes(p))
 		if len(s.Topology.Names) == 0 {
 			c.Faults = nemesis.ForNumbered(c.Faults, p.Nodes)
 		}
@@ -362,8 +364,8 @@ func (c Catalog) checkFaults(p *plan.Plan, t targets.Topology) []error {
 		f, err := nemesis.Parse(c.Faults, entry.Name)
 		if err == nil {
 			p.Faults[i].Name = f.Name()
-			err = checkFaultSupport(p.Target, f, t)
-			if least := nemesis.MinNodes(f); err == nil && t.Max > 0 && p.Nodes < least {
+			err = checkFaultSupport(*p, f, t)
+			if least := nemesis.MinNodes(f); err == nil && t.Max > 0 && !t.Pods && p.Nodes < least {
 				err = fmt.Errorf("fault %s needs at least %d nodes, the cluster has %d", f.Name(), least, p.Nodes)
 			}
 		}
@@ -372,13 +374,17 @@ func (c Catalog) checkFaults(p *plan.Plan, t targets.Topology) []error {
 	return errs
 }
 
-func checkFaultSupport(target string, f nemesis.Fault, t targets.Topology) error {
+func checkFaultSupport(p plan.Plan, f nemesis.Fault, t targets.Topology) error {
+	target := p.Target
 	if t.Max == 0 { // the target is unknown
 		return nil
 	}
 	for _, kind := range nemesis.KindNames(f) {
 		if slices.Contains(t.Faults, kind) {
 			continue
+		}
+		if err := explainByEngine(p, kind, t); err != nil {
+			return err
 		}
 		if t.External {
 			return fmt.Errorf("fault %s needs power over the nodes, and capstan does not run %s: it can only cut its clients off, with fault clients. "+

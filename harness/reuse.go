@@ -38,7 +38,7 @@ const (
 // leavesNoTraces returns true if the faults of an experiment leave no traces in the cluster. Other
 // faults, like damage to a disk or a change of the members, may leave traces that no check finds.
 func leavesNoTraces(s Experiment) bool {
-	harmless := []string{"partition", "isolate", "clients", "delay", "loss", "duplicate", "reorder", "rate", "kill", "stop", "pause", "suspend"}
+	harmless := []string{"partition", "isolate", "machine", "clients", "delay", "loss", "duplicate", "reorder", "rate", "kill", "stop", "pause", "suspend"}
 	if s.Plan.Nodes == 1 { // no other node has the data that this node loses in a crash
 		harmless = append(harmless, "crash")
 	}

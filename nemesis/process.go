@@ -54,7 +54,15 @@ type process struct {
 
 func (p process) Name() string { return p.name }
 
+// stopsPods returns true if Kubernetes, and not the heal, restarts the servers.
+func (p process) stopsPods(c *cluster.Cluster) bool {
+	return c.Pods != nil && p.state == Stopped && p.script == nil
+}
+
 func (p process) Applicable(c *cluster.Cluster) error {
+	if p.stopsPods(c) {
+		return errors.Join(c.Pods.CanStop(), p.spec.check(c))
+	}
 	if c.Procs == nil {
 		return missingInterface(c, "Procs", "cannot "+p.kind+" its processes")
 	}
@@ -74,6 +82,9 @@ func (p process) Resolve(ctx context.Context, c *cluster.Cluster, rng *rand.Rand
 	nodes, err := p.spec.chooseNodes(ctx, c, rng, before)
 	if err != nil {
 		return Action{}, err
+	}
+	if p.stopsPods(c) {
+		return endServers(c, p.name, nodes, c.Pods.Stop), nil
 	}
 	hit := nodes
 	if p.first > 0 {

@@ -38,6 +38,10 @@ func planFields() []field[Plan] {
 			text(), func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Target = d.readTarget(n, at) }}},
 		{"image", "Container image of the servers, like redis:7.2. The default is that of the target.", name(func(p *Plan) *string { return &p.Image })},
 		{"version", "Release of the servers, like 7.2 or v3.5.4, instead of an image. The default is that of the target.", name(func(p *Plan) *string { return &p.Version })},
+		{"on", "The engine that runs the nodes. The default is docker.", oneOf(Engines(), func(p *Plan) *string { return &p.On })},
+		{"context", "Context of Kubernetes. The default is that of kubectl.", name(func(p *Plan) *string { return &p.Context })},
+		{"namespace", "Namespace of Kubernetes. The default is that of kubectl.", name(func(p *Plan) *string { return &p.Namespace })},
+		{"agent-image", "Image of capstan's agents on Kubernetes.", name(func(p *Plan) *string { return &p.AgentImage })},
 		{"nodes", "Number of nodes. The default is that of the topology.", integer(1, 1000, func(p *Plan) *int { return &p.Nodes })},
 		{"workload", "What the clients do, and which checks their history gets. The default is the first workload that the target can do.", name(func(p *Plan) *string { return &p.Workload })},
 		{"level", "The consistency settings of the target, in its own words.", value[Plan]{

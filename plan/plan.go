@@ -26,6 +26,11 @@ type Plan struct {
 	Image string
 	// Version is the release of the servers. Empty means the target's default.
 	Version string
+	// On is the engine that runs the nodes, one of Engines. Empty means Docker.
+	On string
+	// Context and Namespace say where on Kubernetes the nodes run. AgentImage is the
+	// image of capstan's agents there. Empty means the default.
+	Context, Namespace, AgentImage string
 	// Nodes is the number of nodes. 0 means the topology's default.
 	Nodes int
 	// Level maps the target's consistency settings to their values.
@@ -140,6 +145,15 @@ func (p *Plan) FillFaultTimes() {
 	}
 }
 
+// These engines run the containers of nodes.
+const (
+	OnDocker     = "docker"
+	OnKubernetes = "kubernetes"
+)
+
+// Engines lists the values of the field On.
+func Engines() []string { return []string{OnDocker, OnKubernetes} }
+
 // formatVersion is the version of the format of plans and run directories.
 const formatVersion = 2
 
@@ -169,6 +183,11 @@ func (p Plan) YAML() []byte {
 	}
 	if p.Version != "" {
 		line("version", "%s", yamlScalar(p.Version))
+	}
+	for _, f := range [][2]string{{"on", p.On}, {"context", p.Context}, {"namespace", p.Namespace}, {"agent-image", p.AgentImage}} {
+		if f[1] != "" {
+			line(f[0], "%s", yamlScalar(f[1]))
+		}
 	}
 	if p.Nodes > 0 {
 		line("nodes", "%d", p.Nodes)

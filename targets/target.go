@@ -48,6 +48,9 @@ type Topology struct {
 	// Shared is true if all runs use the same system. With a shared system,
 	// only one run is possible at a time.
 	Shared bool
+	// Pods is true if the nodes are pods that somebody else runs. Their number is
+	// only known after the start, so the field Nodes is 0.
+	Pods bool
 	// Conn is a nil pointer of the type that System.Open returns. This type
 	// tells Workload.NewClient whether the topology supports a workload.
 	Conn io.Closer
@@ -131,6 +134,10 @@ type Spec struct {
 	// Levels contains a value for every level of the topology.
 	Levels map[string]string
 	Seed   uint64
+	// OnKubernetes is true if capstan starts the nodes on Kubernetes instead of in
+	// Docker. The field Kubernetes says where.
+	OnKubernetes bool
+	Kubernetes   cluster.Kubernetes
 	// Disk is the storage for the nodes' data: plain, loop or fuse. The storage
 	// determines which disk faults are possible. Empty means plain. Targets
 	// without disks ignore this field.

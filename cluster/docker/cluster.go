@@ -343,6 +343,15 @@ func (c *Cluster) Addr(node string, port int) (string, error) {
 	return addr, nil
 }
 
+// IP returns the address of a node in the run's network.
+func (c *Cluster) IP(node string) netip.Addr {
+	n, err := c.findNode(node)
+	if err != nil {
+		return netip.Addr{}
+	}
+	return n.IP
+}
+
 // Endpoints returns the addresses at which clients reach a node.
 func (c *Cluster) Endpoints(node string) (all []string) {
 	n, err := c.findNode(node)

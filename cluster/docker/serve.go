@@ -14,6 +14,7 @@ import (
 	"github.com/capstan-dev/capstan/internal/agent"
 	"github.com/capstan-dev/capstan/internal/agent/host"
 	"github.com/capstan-dev/capstan/internal/agent/links"
+	"github.com/capstan-dev/capstan/internal/agent/pod"
 )
 
 // agentLinger is how long an agent continues to run after the harness has died.
@@ -22,7 +23,7 @@ const agentLinger = 30 * time.Second
 
 // ServeAgent runs an agent inside a container. kind is "links" for the agent in
 // a node's network namespace, and "host" for the host agent. A cluster has only
-// one host agent. An agent answers requests until its input ends or it gets a
+// one host agent. The other kinds are for Kubernetes. An agent answers requests until its input ends or it gets a
 // signal. Then the agent undoes all its changes.
 func ServeAgent(kind string, in io.Reader, out, log io.Writer) error {
 	stop, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -41,7 +42,7 @@ func ServeAgent(kind string, in io.Reader, out, log io.Writer) error {
 	case "host":
 		part = host.New()
 	default:
-		return fmt.Errorf("unknown kind of agent %q", kind)
+		return pod.Serve(stop, kind, in, out, log)
 	}
 	c := agent.Config{Parts: []agent.Part{part}, Stop: stop, Linger: linger, Log: log}
 	if err := agent.Serve(in, out, c); err != nil {

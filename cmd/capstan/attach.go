@@ -16,6 +16,7 @@ import (
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog/parts"
 	"github.com/capstan-dev/capstan/harness/live"
+	"github.com/capstan-dev/capstan/internal/kubernetes"
 	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 )
@@ -26,7 +27,7 @@ func (a *app) attachCommand() *cobra.Command {
 	var detach bool
 	p := plan.Default()
 	cmd := &cobra.Command{
-		Use:   "attach --compose PROJECT | --label KEY=VALUE | --container NAME",
+		Use:   "attach --compose PROJECT | --label KEY=VALUE | --container NAME | --pods SELECTOR",
 		Short: "Attach to running containers, to add faults by hand or by a schedule",
 		Long: `Attaches to running containers, chosen by their Compose project, their labels or their
 names. Each container becomes a node. "capstan fault add" then adds faults to the nodes,
@@ -37,7 +38,9 @@ capstan does not change the containers. It starts an agent in the network namesp
 container. You may restart, replace and scale the containers; capstan then uses the new
 ones. "capstan down" or an interrupt heals all faults and removes the agents. If this
 process is killed, the network heals within 10 seconds, and "capstan clean" starts the
-containers that a fault has stopped.`,
+containers that a fault has stopped.
+
+With --pods, the nodes are pods on Kubernetes, and each agent is an ephemeral container.`,
 		Example: `  capstan attach --compose shop --detach
   capstan fault add 'isolate(db)'
   capstan down
@@ -47,8 +50,8 @@ containers that a fault has stopped.`,
 			if project != "" {
 				at.labels = append(at.labels, docker.ComposeLabel(project))
 			}
-			if len(at.labels)+len(at.containers) == 0 {
-				return usage("say which containers: --compose PROJECT, --label KEY=VALUE or --container NAME")
+			if err := at.checkChoice(); err != nil {
+				return err
 			}
 			at.name = cmp.Or(at.name, project, "attached")
 			faults, err := parseFaults(at.faults)
@@ -76,6 +79,9 @@ containers that a fault has stopped.`,
 	fl.StringArrayVar(&at.labels, "label", nil, "choose containers with the label `KEY[=VALUE]`; repeatable, all labels must match")
 	fl.StringArrayVar(&at.containers, "container", nil, "also choose the container with this `NAME` or id; repeatable")
 	fl.StringVar(&project, "compose", "", "choose the containers of this Compose `PROJECT`")
+	fl.StringVar(&at.pods, "pods", "", "choose the pods on Kubernetes whose labels match this `SELECTOR`, like app=db")
+	at.engine.registerPlace(cmd)
+	at.engine.registerImage(cmd)
 	fl.StringArrayVar(&at.faults, "fault", nil, "`FAULT` to add, with its time: 'isolate(db) 5s @12s' or 'partition 5s every 20s'; repeatable")
 	fl.DurationVar(&p.TimeLimit, "time-limit", p.TimeLimit, "`TIME` during which faults recur")
 	fl.Uint64Var(&p.Seed, "seed", p.Seed, "`SEED` of the random choices of the schedule")
@@ -86,7 +92,8 @@ containers that a fault has stopped.`,
 
 // attachment contains the arguments of `capstan attach`.
 type attachment struct {
-	name                       string
+	name, pods                 string
+	engine                     engineFlags
 	labels, containers, faults []string
 	plan                       plan.Plan // only its faults are used
 	json                       bool
@@ -101,43 +108,57 @@ func (a *app) attach(at attachment) error {
 	defer l.Close()
 	boot, cancel := context.WithTimeout(a.stop, at.plan.BootTimeout)
 	defer cancel()
-	eng, err := docker.Connect(boot, a.logger())
+	srv := &live.Server{Name: at.name}
+	attachNodes := a.attachContainers
+	if at.pods != "" {
+		attachNodes = a.attachPods
+	}
+	if err := attachNodes(boot, at, srv); err != nil {
+		return err
+	}
+	schedule, err := at.schedule(srv.Cluster)
+	if err != nil {
+		return withCode(exitUsage, errors.Join(err, a.closeWith(srv.Down)))
+	}
+	var failed error
+	healed := 0
+	srv.Schedule, srv.Healed = schedule, func(f live.Fault) {
+		healed++
+		if at.json {
+			failed = errors.Join(failed, json.NewEncoder(a.out).Encode(faultLineOf(f)))
+		}
+		if len(schedule) > 0 {
+			failed = errors.Join(failed, checkProven(f, "in force"))
+		}
+	}
+	err = a.serveCluster(l, srv)
+	if healed < len(schedule) {
+		failed = errors.Join(failed, withCode(exitInterrupted, fmt.Errorf("the schedule was interrupted after %d of %d faults", healed, len(schedule))))
+	}
+	return cmp.Or(err, failed)
+}
+
+// attachContainers attaches to containers in Docker.
+func (a *app) attachContainers(ctx context.Context, at attachment, srv *live.Server) error {
+	eng, err := docker.Connect(ctx, a.logger())
 	if err != nil {
 		return withCode(exitEnvironment, withHint(err))
 	}
-	defer eng.Close()
 	spec := docker.AttachSpec{RunID: at.name, Labels: at.labels, Containers: at.containers}
-	if err := eng.CheckNames(boot, spec); err != nil {
-		return withCode(exitUsage, err)
+	if err := eng.CheckNames(ctx, spec); err != nil {
+		return withCode(exitUsage, errors.Join(err, eng.Close()))
 	}
-	c, err := eng.Attach(boot, spec)
+	c, err := eng.Attach(ctx, spec)
 	if err != nil {
 		if c != nil {
 			err = errors.Join(err, a.closeWith(c.Close))
 		}
-		return a.bootError(err)
+		return a.bootError(errors.Join(err, eng.Close()))
 	}
 	view := c.Cluster()
-	schedule, err := at.schedule(view)
-	if err != nil {
-		return withCode(exitUsage, errors.Join(err, a.closeWith(c.Close)))
-	}
-	var failed error
-	healed := 0
-	srv := &live.Server{
-		Name: at.name, Target: spec.String(), Cluster: view, LeftOut: c.LeftOut, Schedule: schedule,
-		Endpoints: func(node string) []string { return c.Endpoints(node) },
-		Down:      func(ctx context.Context) error { return c.Close(ctx) },
-		Healed: func(f live.Fault) {
-			healed++
-			if at.json {
-				failed = errors.Join(failed, json.NewEncoder(a.out).Encode(faultLineOf(f)))
-			}
-			if len(schedule) > 0 {
-				failed = errors.Join(failed, checkProven(f, "in force"))
-			}
-		},
-	}
+	srv.Target, srv.Cluster, srv.LeftOut = spec.String(), view, c.LeftOut
+	srv.Endpoints = func(node string) []string { return c.Endpoints(node) }
+	srv.Down = func(ctx context.Context) error { return errors.Join(c.Close(ctx), eng.Close()) }
 	srv.Renew = func(ctx context.Context) error {
 		next, err := c.Renew(ctx)
 		if err == nil && next != c {
@@ -146,11 +167,23 @@ func (a *app) attach(at attachment) error {
 		}
 		return err
 	}
-	err = a.serveCluster(l, srv)
-	if healed < len(schedule) {
-		failed = errors.Join(failed, withCode(exitInterrupted, fmt.Errorf("the schedule was interrupted after %d of %d faults", healed, len(schedule))))
+	return nil
+}
+
+// checkChoice returns an error unless the flags choose either containers or pods.
+func (at attachment) checkChoice() error {
+	containers := len(at.labels)+len(at.containers) > 0
+	switch {
+	case containers && at.pods != "":
+		return usage("--pods is for Kubernetes, and excludes --compose, --label and --container")
+	case at.pods != "":
+		return withCode(exitUsage, kubernetes.CheckSelector(at.pods))
+	case !containers:
+		return usage("say which containers: --compose PROJECT, --label KEY=VALUE or --container NAME; or which pods: --pods SELECTOR")
+	case at.engine != (engineFlags{}):
+		return usage("--context, --namespace and --agent-image need --pods")
 	}
-	return cmp.Or(err, failed)
+	return nil
 }
 
 // schedule returns the faults with their times. schedule returns an error if

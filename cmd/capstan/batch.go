@@ -251,6 +251,7 @@ func parallelRuns(cells []cell, asked int) int {
 		switch {
 		case c.Topology.External || c.Topology.Shared:
 			return 1 // the faults of one run would affect the others
+		case c.Plan.On == plan.OnKubernetes: // a run waits until the cluster has room for it
 		case !inSim(c):
 			memory := cmp.Or(c.Plan.NodeMemory, nodeMemory) * int64(c.Plan.Nodes)
 			n = min(n, cores/c.Plan.Nodes, int(freeMemory()/memory))

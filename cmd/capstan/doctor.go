@@ -23,7 +23,8 @@ import (
 const doctorTimeout = 10 * time.Minute
 
 func (a *app) doctorCommand() *cobra.Command {
-	return &cobra.Command{
+	var engine engineFlags
+	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Test which faults work on this machine",
 		Long: `Tests each kind of fault on two small nodes in the Docker engine. capstan starts the
@@ -31,17 +32,29 @@ fault, measures that it works, heals it, and measures that it is gone. If a faul
 does not work on this machine, the output gives the reason. At the end, capstan
 removes the nodes.
 
+With --on kubernetes, capstan first checks your rights, and prints the lines that your
+Role lacks.
+
 Exit code 69 means that clusters or their networks do not work at all.`,
 		Args: maxArgs(0),
 		RunE: func(*cobra.Command, []string) error {
+			onKubernetes, err := engine.onKubernetes()
+			if err != nil {
+				return err
+			}
 			a.holding.Store(true)
 			ctx, cancel := context.WithTimeout(a.stop, doctorTimeout)
 			defer cancel()
 			fmt.Fprintf(a.out, "capstan   %s, %s/%s, %d CPUs\n", version(), runtime.GOOS, runtime.GOARCH, runtime.NumCPU())
+			if onKubernetes {
+				return withCode(exitEnvironment, withHint(a.runKubernetesDoctor(ctx, engine.Kubernetes)))
+			}
 			fmt.Fprintln(a.out, "sim       ok: needs nothing, `capstan run` works")
 			return a.runDoctor(ctx)
 		},
 	}
+	engine.register(cmd)
+	return cmd
 }
 
 // runDoctor shows facts about the engine, and then tries all faults on two
@@ -126,10 +139,15 @@ func (a *app) tryFaults(ctx context.Context, eng *docker.Engine, disk docker.Dis
 			fmt.Fprintf(a.out, "  %s\n", line)
 		}
 	}
+	return a.tryEach(ctx, cl, faultsToTry(cl, disk), tried)
+}
+
+// tryEach tries faults one after another, and prints a line for each.
+func (a *app) tryEach(ctx context.Context, cl *cluster.Cluster, faults []string, tried *faultTrials) (err error) {
 	tw := tabwriter.NewWriter(a.out, 0, 0, 2, ' ', 0)
 	defer tw.Flush()
 	nem := harness.NewNemesis(cl, 1)
-	for _, text := range faultsToTry(cl, disk) {
+	for _, text := range faults {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -146,14 +164,14 @@ func (a *app) tryFaults(ctx context.Context, eng *docker.Engine, disk docker.Dis
 // faultsToTry returns the texts of the faults to try on nodes with one kind of
 // disk. The result contains one fault of each kind, with its default arguments.
 // faultsToTry leaves out kinds without defaults, and kinds that need a system
-// with members.
+// with members, or Kubernetes.
 func faultsToTry(c *cluster.Cluster, disk docker.DiskBacking) []string {
 	var all []string
 	for _, k := range parts.Faults() {
 		f, err := nemesis.Parse(parts.Faults(), k.Name)
 		onDisk := harness.DiskFor(parts.Faults(), []plan.Fault{{Name: k.Name}}) != "" || k.Name == "disk-damage"
 		switch {
-		case err != nil || slices.Contains([]string{"remove", "replace", "transfer"}, k.Name):
+		case err != nil || slices.Contains([]string{"remove", "replace", "transfer", "machine", "delete"}, k.Name):
 		case onDisk != (disk != docker.DiskPlain):
 		case disk == docker.DiskLoop && f.Applicable(c) != nil: // this fault needs the other kind of disk
 		default:

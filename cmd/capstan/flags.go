@@ -29,6 +29,7 @@ type planFlags struct {
 	memory, cpus         string
 	timeLimit, opTimeout time.Duration
 	clientPause, boot    time.Duration
+	engine               engineFlags
 }
 
 const diskDoc = "`KIND` of disk for the data: plain, loop (ext4 on a loop device: lost writes, a full disk) or fuse (all faults of disks) (default: what the faults need)"
@@ -56,8 +57,9 @@ func (f *planFlags) register(cmd *cobra.Command) {
 	completePlan(cmd)
 }
 
-// registerLimits adds the flags for the resources of a node.
+// registerLimits adds the flags for the container of a node and its resources.
 func (f *planFlags) registerLimits(cmd *cobra.Command) {
+	f.engine.register(cmd)
 	fl := cmd.Flags()
 	fl.StringVar(&f.image, "image", "", "`IMAGE` of the servers, like example.org/redis:7.2 (default: the target's)")
 	fl.StringVar(&f.version, "version", "", "`RELEASE` of the servers, like 7.2: capstan pulls or builds its image (default: the target's)")
@@ -148,6 +150,18 @@ func (f *planFlags) overrideFields(cmd *cobra.Command, p *plan.Plan) error {
 		if !slices.Contains(plan.Disks(), f.disk) {
 			errs = append(errs, fmt.Errorf("--disk %q: want one of %s", f.disk, strings.Join(plan.Disks(), ", ")))
 		}
+	}
+	if given("on") {
+		p.On, errs = f.engine.on, append(errs, f.engine.checkEngine())
+	}
+	if given("context") {
+		p.Context = f.engine.Context
+	}
+	if given("namespace") {
+		p.Namespace = f.engine.Namespace
+	}
+	if given("agent-image") {
+		p.AgentImage = f.engine.AgentImage
 	}
 	if given("concurrency") {
 		p.Concurrency = f.concurrency

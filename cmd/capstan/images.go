@@ -45,6 +45,7 @@ them there.`,
 		a.imagesVerb("build", "Pull or build missing images", a.buildImages),
 		export,
 		a.importImages(),
+		a.agentImageCommand(),
 	)
 	return cmd
 }

@@ -4,14 +4,18 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/internal/kubernetes"
 	"github.com/capstan-dev/capstan/targets/own"
 )
 
 func (a *app) initCommand() *cobra.Command {
 	var w own.Where
+	var engine engineFlags
 	cmd := &cobra.Command{
 		Use:   "init [FILE]",
 		Short: "Write a file that describes your own system",
@@ -19,18 +23,31 @@ func (a *app) initCommand() *cobra.Command {
 run, and which requests read and write. Change the requests, and then run the file
 with "capstan run FILE". The default FILE is system.yaml.`,
 		Example: `  capstan init --compose compose.yaml
+  capstan init --pods app=db
   capstan init kv.yaml --image example/kv:1.2
   capstan init kv.yaml --endpoint http://db1:8080 --endpoint http://db2:8080`,
 		Args: maxArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if cmd.Flags().NFlag() > 1 {
-				return usage("want only one of --image, --build, --compose and --endpoint")
+			if len(slices.DeleteFunc([]string{"image", "build", "compose", "endpoint", "pods"}, func(flag string) bool { return !cmd.Flags().Changed(flag) })) > 1 {
+				return usage("want only one of --image, --build, --compose and --endpoint, or --pods")
+			}
+			if w.Pods == "" && engine != (engineFlags{}) {
+				return usage("--context and --namespace need --pods")
+			}
+			if w.Pods != "" {
+				err := kubernetes.CheckSelector(w.Pods)
+				if err != nil {
+					return withCode(exitUsage, err)
+				}
+				if w.Ports, err = a.findPodPorts(engine.Kubernetes, w.Pods); err != nil {
+					return withCode(exitEnvironment, withHint(err))
+				}
 			}
 			file := "system.yaml"
 			if len(args) > 0 {
 				file = args[0]
 			}
-			return a.init(file, w)
+			return a.init(file, w, engine.Kubernetes)
 		},
 	}
 	fl := cmd.Flags()
@@ -38,11 +55,13 @@ with "capstan run FILE". The default FILE is system.yaml.`,
 	fl.StringVar(&w.Build, "build", "", "folder `DIR` with the Dockerfile of the nodes")
 	fl.StringVar(&w.Compose, "compose", "", "Compose `FILE` with the nodes")
 	fl.StringArrayVar(&w.Endpoints, "endpoint", nil, "`URL` of a node that is already running; repeatable")
+	fl.StringVar(&w.Pods, "pods", "", "`SELECTOR` for the labels of pods on Kubernetes, like app=db")
+	engine.registerPlace(cmd)
 	return cmd
 }
 
-func (a *app) init(file string, w own.Where) error {
-	if w.Build == "" && w.Compose == "" && len(w.Endpoints) == 0 && w.Image == "" {
+func (a *app) init(file string, w own.Where, k cluster.Kubernetes) error {
+	if w.Build == "" && w.Compose == "" && len(w.Endpoints) == 0 && w.Image == "" && w.Pods == "" {
 		w = findSystem()
 	}
 	text, err := own.Draft(file, w)
@@ -60,7 +79,14 @@ func (a *app) init(file string, w own.Where) error {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return withCode(exitData, err)
 	}
-	fmt.Fprintf(a.out, "%s is written. Change what does not fit your system, then run it:\n  capstan run %s\n", file, file)
+	command := "capstan run " + file
+	if k.Context != "" {
+		command += " --context " + k.Context
+	}
+	if k.Namespace != "" {
+		command += " --namespace " + k.Namespace
+	}
+	fmt.Fprintf(a.out, "%s is written. Change what does not fit your system, then run it:\n  %s\n", file, command)
 	return nil
 }
 

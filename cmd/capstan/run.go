@@ -11,6 +11,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/harness"
+	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 )
 
@@ -62,6 +63,9 @@ system.`,
 			}
 			if keep && s.Topology.External {
 				return usage("--keep is for clusters that capstan starts, and %s runs already", s.Plan.Target)
+			}
+			if keep && (s.Topology.Pods || s.Plan.On == plan.OnKubernetes) {
+				return usage("--keep is for Docker; on Kubernetes, everything of a run ends with capstan")
 			}
 			if keep && inSim(cell{Experiment: s}) {
 				return usage("--keep is for clusters in containers, and %s only exists during the run", s.Plan.Target)

@@ -140,7 +140,7 @@ func (a *Pipe) markGone(err error) {
 func (a *Pipe) Call(ctx context.Context, verb string, args, result any) error {
 	answer := make(chan Response, 1)
 	id, err := a.sendRequest(answer, verb, args)
-	if err != nil {
+	if err != nil && !errors.Is(err, io.ErrClosedPipe) { // after the input, the output ends and tells why
 		return err
 	}
 	select {

@@ -204,8 +204,8 @@ func (w *Network) canaryTargets(from string) []netip.Addr {
 			addrs = append(addrs, m.IP6)
 		}
 	}
-	if from != cluster.Clients && w.clients != nil {
-		addrs = append(addrs, w.clients.addresses()...)
+	if from != cluster.Clients && w.clientStation() != nil {
+		addrs = append(addrs, w.clientStation().addresses()...)
 	}
 	return addrs
 }
@@ -218,7 +218,7 @@ func (w *Network) links() []cluster.Link {
 		nodes = append(nodes, m.Name)
 	}
 	ls := cluster.Links(nodes)
-	if w.clients == nil {
+	if w.clientStation() == nil {
 		return ls
 	}
 	for _, n := range nodes {

@@ -18,7 +18,7 @@ const (
 )
 
 // clocks knows how far the clock of each node is ahead of the clock of the
-// clients. A nil pointer stands for a single clock.
+// clients. The zero value stands for a single clock.
 type clocks struct {
 	mu      sync.Mutex
 	offsets map[string]clockOffset
@@ -29,7 +29,18 @@ type clockOffset struct {
 	measured      time.Time
 }
 
-func newClocks() *clocks { return &clocks{offsets: map[string]clockOffset{}} }
+// reset says that the clients have a clock of their own, whose offsets are unknown.
+func (c *clocks) reset() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.offsets = map[string]clockOffset{}
+}
+
+func (c *clocks) isSingle() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.offsets == nil
+}
 
 // note takes the apparent latencies to a node and back. It keeps the previous
 // offset if that is still more exact.
@@ -45,17 +56,12 @@ func (c *clocks) note(node string, to, back time.Duration, now time.Time) {
 }
 
 func (c *clocks) forget(node string) {
-	if c != nil {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		delete(c.offsets, node)
-	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.offsets, node)
 }
 
 func (c *clocks) lookUp(node string) (o clockOffset, known bool) {
-	if c == nil || node == cluster.Clients {
-		return o, true
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o, known = c.offsets[node]
@@ -81,7 +87,7 @@ func (c *clocks) correct(l cluster.Link, q cluster.Quality) cluster.Quality {
 // back. A node whose links to the clients are disturbed keeps its previous
 // offset.
 func (w *Network) CompareClocks(ctx context.Context) error {
-	if w.clocks == nil {
+	if w.clocks.isSingle() {
 		return nil
 	}
 	w.mu.Lock()

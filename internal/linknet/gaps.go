@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/internal/agent"
 )
 
 // gaps counts the time for which nodes had no rules, although faults of their
@@ -18,13 +19,16 @@ type gaps struct {
 	counted map[string]time.Duration
 }
 
-// MarkAway records that a node has had no agent since the given time, and perhaps
-// no network. The other nodes go on without it, until AddMember and Restore bring
+// MarkAway records that the agent of a node ended at the given time, perhaps with
+// its network. The other nodes go on without it, until AddMember and Restore bring
 // it back. If a fault concerns its links in this time, the next Apply returns
 // cluster.ErrLapsed.
-func (w *Network) MarkAway(node string, since time.Time) {
+func (w *Network) MarkAway(node string, ended *agent.Pipe, since time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if !slices.ContainsFunc(w.members(), func(m *Member) bool { return m.Agent == ended }) {
+		return
+	}
 	w.putMember(&Member{Name: node})
 	if w.gaps.since == nil {
 		w.gaps = gaps{map[string]time.Time{}, map[string]time.Duration{}}

@@ -137,6 +137,6 @@ func (w *Network) Send(ctx context.Context, ls []cluster.Link, count int, over t
 
 // clientAddress returns the address of the harness on a node's network.
 func (w *Network) clientAddress() netip.Addr {
-	addrs := w.clients.addresses()
+	addrs := w.clientStation().addresses()
 	return addrs[max(0, slices.IndexFunc(addrs, netip.Addr.Is4))]
 }

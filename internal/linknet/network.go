@@ -44,6 +44,8 @@ type Network struct {
 	// RestartAgent restarts the dead agent of a node. The result is nil if it has
 	// called MarkAway instead. RestartAgent is nil if agents cannot be restarted.
 	RestartAgent func(ctx context.Context, node string, why error) (*agent.Pipe, error)
+	// AwaitClients waits until AddClients has replaced an agent that has ended.
+	AwaitClients func(context.Context) error
 	// CheckNotMoved returns an error if a node has got another network, in
 	// which its agent does not run.
 	CheckNotMoved func(ctx context.Context, node string) error
@@ -57,13 +59,12 @@ type Network struct {
 	// The station clients sends and receives the canaries of the harness. This
 	// field is nil if the harness cannot send canaries. Then whyNoClients has
 	// the reason.
-	clients      station
+	clients      atomic.Pointer[station]
 	whyNoClients error
 	// v6 is true if canaries also use IPv6. Rules always apply to both IP
 	// versions.
-	v6 bool
-	// clocks is nil if all agents read the same clock.
-	clocks *clocks
+	v6     bool
+	clocks clocks
 
 	mu      sync.Mutex // held while rules change
 	want    cluster.LinkState
@@ -185,10 +186,7 @@ func (w *Network) Supports(want cluster.LinkState) error {
 // error names those that failed. An error that wraps cluster.ErrLapsed means
 // that the previous faults ended too early, but that the new state is in force.
 func (w *Network) Apply(ctx context.Context, want cluster.LinkState) error {
-	err := w.applyState(ctx, &want)
-	for try := 1; w.Foreign && errors.Is(err, agent.ErrEnded) && try < agentTries && ctx.Err() == nil; try++ {
-		err = w.applyState(ctx, &want)
-	}
+	err := w.applyToRemaining(ctx, &want)
 	if err == nil {
 		err = errors.Join(w.takeGaps(), w.forEachMember(func(m *Member) error { return m.Agent.TakeLapse() }))
 	}
@@ -201,10 +199,20 @@ func (w *Network) Apply(ctx context.Context, want cluster.LinkState) error {
 // Restore applies the current state of the links again, because a node has lost
 // its rules.
 func (w *Network) Restore(ctx context.Context) error {
-	if err := w.applyState(ctx, nil); err != nil {
+	if err := w.applyToRemaining(ctx, nil); err != nil {
 		return fmt.Errorf("apply links again: %w", err)
 	}
 	return nil
+}
+
+// applyToRemaining calls applyState again if others end an agent in the meantime.
+func (w *Network) applyToRemaining(ctx context.Context, state *cluster.LinkState) error {
+	for try := 1; ; try++ {
+		err := w.applyState(ctx, state)
+		if !errors.Is(err, agent.ErrEnded) || !w.Foreign || try == agentTries || ctx.Err() != nil {
+			return err
+		}
+	}
 }
 
 // applyState brings all links into the given state, or into the last state

@@ -44,6 +44,11 @@ func (w *Network) measureWithAgents(ctx context.Context, measure func() error) e
 		if !errors.Is(err, agent.ErrEnded) || !w.Foreign || try == agentTries {
 			return err
 		}
+		if w.AwaitClients != nil {
+			if failed := w.AwaitClients(ctx); failed != nil {
+				return failed
+			}
+		}
 		if failed := w.Restore(ctx); failed != nil {
 			return errors.Join(err, failed)
 		}

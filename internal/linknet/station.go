@@ -54,15 +54,22 @@ func (s localStation) forget(_ context.Context, nonce string) error {
 
 func (s localStation) addresses() []netip.Addr { return s.Addrs() }
 
+func (w *Network) clientStation() station {
+	if s := w.clients.Load(); s != nil {
+		return *s
+	}
+	return nil
+}
+
 // forEachStation runs f for all nodes and for the clients, in parallel.
 func (w *Network) forEachStation(f func(name string, s station) error) error {
 	return task.All(
 		func() error { return w.forEachMember(func(m *Member) error { return f(m.Name, m) }) },
 		func() error {
-			if w.clients == nil {
+			if w.clientStation() == nil {
 				return nil
 			}
-			return f(cluster.Clients, w.clients)
+			return f(cluster.Clients, w.clientStation())
 		})
 }
 
@@ -88,10 +95,10 @@ func (w *Network) ListenForClients(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("the network of the nodes is not on this machine, or the engine runs without root: %w", err)
 	}
-	w.clients = localStation{s}
+	w.clients.Store(new(station(localStation{s})))
 	if missing, err := w.awaitCanaries(ctx, clientsTime); err != nil {
 		s.Close()
-		w.clients = nil
+		w.clients.Store(nil)
 		return fmt.Errorf("no canaries over %v: %w", missing, err)
 	}
 	return nil
@@ -104,13 +111,17 @@ func (w *Network) AddClients(ctx context.Context, a *agent.Pipe, ip netip.Addr) 
 	if err := a.Call(ctx, links.VerbHello, links.Hello{Name: cluster.Clients, Port: CanaryPort, CanariesOnly: true}, nil); err != nil {
 		return err
 	}
-	w.clients, w.Gateways, w.clocks = &Member{Name: cluster.Clients, IP: ip, Agent: a}, []netip.Addr{ip}, newClocks()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.Gateways = []netip.Addr{ip}
+	w.clients.Store(new(station(&Member{Name: cluster.Clients, IP: ip, Agent: a})))
+	w.clocks.reset()
 	return nil
 }
 
 // Close closes the sockets that this process uses for canaries.
 func (w *Network) Close() {
-	if s, ok := w.clients.(localStation); ok {
+	if s, ok := w.clientStation().(localStation); ok {
 		s.Close()
 	}
 }

@@ -27,6 +27,8 @@ const (
 	// name Docker if it changes the machine in other ways, for example by
 	// mounts and servers, or if it needs python3 or node for client programs.
 	Docker = "docker"
+	// Kubernetes is the cluster of .ci/kubernetes, and an engine that builds its images.
+	Kubernetes = "kubernetes"
 	// Chromium is the browser.
 	Chromium = "chromium"
 	// Long is the time for simulations that take many seconds.
@@ -34,12 +36,12 @@ const (
 )
 
 // The function Asked skips the test unless CAPSTAN_REQUIRE names what the test
-// needs. The parameter `thing` is Docker, Chromium or Long.
+// needs. The parameter `thing` is Docker, Kubernetes, Chromium or Long.
 func Asked(t testing.TB, thing string) {
 	t.Helper()
 	for _, name := range asked() {
-		if name != Docker && name != Chromium && name != Long {
-			t.Fatalf("CAPSTAN_REQUIRE names %q, want some of %s, %s and %s", name, Docker, Chromium, Long)
+		if name != Docker && name != Kubernetes && name != Chromium && name != Long {
+			t.Fatalf("CAPSTAN_REQUIRE names %q, want some of %s, %s, %s and %s", name, Docker, Kubernetes, Chromium, Long)
 		}
 	}
 	if !slices.Contains(asked(), thing) {

@@ -50,7 +50,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	}
 	s := &system{ring: newRing(spec), keyspace: "capstan"}
 	d, err := deploy.Start(ctx, spec, deploy.Config{
-		Target: t.Name(), Images: map[string]docker.Image{"cassandra": image()},
+		Target: t.Name(), Portable: true, Images: map[string]docker.Image{"cassandra": image()},
 		Nodes: func(images map[string]docker.ImageFacts) []docker.NodeSpec {
 			return nodes(spec, s.ring, images["cassandra"])
 		},

@@ -45,14 +45,14 @@ func (d *Deployment) Withdrawn() string {
 // does not answer, StopServer kills the server. Without the kill, the engine
 // might stop the server later, when the server is needed again.
 func (d *Deployment) StopServer(ctx context.Context, node string) error {
-	err := d.Docker.Procs.Stop(ctx, node)
+	err := d.Procs.Stop(ctx, node)
 	if err == nil {
 		return nil
 	}
 	d.Log.Warn("a server did not stop and was killed", "node", node, "error", err)
 	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
 	defer cancel()
-	if killed := d.Docker.Procs.Kill(limit, node); killed != nil {
+	if killed := d.Procs.Kill(limit, node); killed != nil {
 		return errors.Join(err, killed)
 	}
 	return nil
@@ -70,7 +70,7 @@ func (d *Deployment) RestartServer(ctx context.Context, node string) error {
 	}
 	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
 	defer cancel()
-	return Poll(limit, PollEvery, func() error { return d.Docker.Procs.Start(limit, node) })
+	return Poll(limit, PollEvery, func() error { return d.Procs.Start(limit, node) })
 }
 
 // The type `faults` implements cluster.Processes for the injection of faults.
@@ -171,10 +171,10 @@ func (p *Primary) Moved() bool {
 // changed.
 func (d *Deployment) SetPrimary(ctx context.Context, p *Primary, node string) error {
 	old := p.Node()
-	if err := d.Docker.PutFile(ctx, PrimaryFile(node)); err != nil {
+	if err := d.Containers.PutFile(ctx, PrimaryFile(node)); err != nil {
 		limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
 		defer cancel()
-		undone := Poll(limit, PollEvery, func() error { return d.Docker.PutFile(limit, PrimaryFile(old)) })
+		undone := Poll(limit, PollEvery, func() error { return d.Containers.PutFile(limit, PrimaryFile(old)) })
 		if undone != nil {
 			d.Withdraw("capstan could not inform all servers whether %s or %s is the primary.", old, node)
 		}

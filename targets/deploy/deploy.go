@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -42,9 +43,35 @@ type Config struct {
 	// has limits.
 	Memory int64
 	CPUs   float64
+	// Portable is true if the target also runs on Kubernetes. Such a target gives each
+	// server an Entrypoint, and does not use the fields Engine and Docker.
+	Portable bool
 	// The function Now asks a node for its time. Now is nil if the system has
 	// no command that returns the time.
 	Now func(ctx context.Context, node string) (time.Time, error)
+}
+
+// Containers are the running nodes of a target, in Docker or on Kubernetes.
+type Containers interface {
+	Cluster() *cluster.Cluster
+	// Addr returns the address at which this process reaches a port of a node. IP
+	// returns the address at which other nodes reach it.
+	Addr(node string, port int) (string, error)
+	IP(node string) netip.Addr
+	// Alive returns an error if the server of one of the nodes is dead.
+	Alive(ctx context.Context, nodes ...string) error
+	// PutFile writes a file to the containers of all servers.
+	PutFile(context.Context, docker.File) error
+	// WipeVolumes deletes all data of a node whose server is dead.
+	WipeVolumes(ctx context.Context, node string) error
+	// SetCmd changes the command with which Replace starts a server. Replace stops a
+	// server, and starts it with its data from an image, or from its first image.
+	SetCmd(node string, cmd []string) error
+	Replace(ctx context.Context, node, image string) error
+	// Tail returns the last lines of a server's log, formatted for an error message.
+	Tail(ctx context.Context, node string, lines int) (string, error)
+	Logs(ctx context.Context, dir string) error
+	Close(context.Context) error
 }
 
 // Deployment is the cluster of a target. Either capstan runs the cluster in
@@ -52,7 +79,11 @@ type Config struct {
 type Deployment struct {
 	Spec targets.Spec
 	Log  *slog.Logger
-	// Engine and Docker are nil if somebody else runs the system.
+	// Containers is nil if somebody else runs the system. Procs controls their
+	// servers for the target itself, while faults use the Procs of the cluster.
+	Containers Containers
+	Procs      cluster.Processes
+	// Engine and Docker are nil unless capstan runs the system in Docker.
 	Engine *docker.Engine
 	Docker *docker.Cluster
 
@@ -81,37 +112,65 @@ type Deployment struct {
 func Start(ctx context.Context, spec targets.Spec, c Config) (*Deployment, error) {
 	d := newDeployment(spec)
 	d.target = c.Target
-	var err error
-	if d.Engine, err = docker.Connect(ctx, d.Log); err != nil {
-		return nil, err
+	start := d.startPods
+	if !spec.OnKubernetes {
+		var err error
+		if d.Engine, err = docker.Connect(ctx, d.Log); err != nil {
+			return nil, err
+		}
+		start = d.startInDocker
 	}
-	if err := d.start(ctx, c); err != nil {
+	if err := start(ctx, c); err != nil {
 		err = fmt.Errorf("start %s: %w", strings.TrimSuffix(c.Target+"/"+spec.Topology, "/"), err)
-		if d.Docker == nil {
-			return nil, errors.Join(err, d.Engine.Close())
+		if d.Containers == nil {
+			return nil, errors.Join(err, d.closeEngine())
 		}
 		return d, err
 	}
 	return d, nil
 }
 
-func (d *Deployment) start(ctx context.Context, c Config) error {
+func (d *Deployment) closeEngine() error {
+	if d.Engine == nil {
+		return nil
+	}
+	return d.Engine.Close()
+}
+
+// wantedImages returns the images of the target, or those that the request names.
+func (d *Deployment) wantedImages(c Config) (map[string]docker.Image, error) {
+	if d.Spec.Image != "" && len(c.Images) > 1 {
+		return nil, fmt.Errorf("the image %s is for targets with one image, and this one has %d", d.Spec.Image, len(c.Images))
+	}
+	all := map[string]docker.Image{}
+	for name, img := range c.Images {
+		if all[name] = img.At(d.Spec.Version); d.Spec.Image != "" {
+			all[name] = docker.Image{Ref: d.Spec.Image}
+		}
+	}
+	return all, nil
+}
+
+func (d *Deployment) use(nodes Containers, c Config) {
+	d.Containers, d.cluster = nodes, nodes.Cluster()
+	d.cluster.Roles, d.cluster.Serving = c.Roles, c.Serving
+	d.Procs, d.cluster.Procs = d.cluster.Procs, &faults{d.cluster.Procs, d}
+}
+
+func (d *Deployment) startInDocker(ctx context.Context, c Config) error {
 	facts, err := d.Engine.Facts(ctx)
 	if err != nil {
 		return err
 	}
 	d.SetVersion("engine", facts.Version)
 	d.SetVersion("kernel", facts.Kernel)
-	if d.Spec.Image != "" && len(c.Images) > 1 {
-		return fmt.Errorf("the image %s is for targets with one image, and this one has %d", d.Spec.Image, len(c.Images))
+	wanted, err := d.wantedImages(c)
+	if err != nil {
+		return err
 	}
 	images := map[string]docker.ImageFacts{}
-	for _, name := range slices.Sorted(maps.Keys(c.Images)) {
-		img := c.Images[name].At(d.Spec.Version)
-		if d.Spec.Image != "" {
-			img = docker.Image{Ref: d.Spec.Image}
-		}
-		if images[name], err = d.Engine.EnsureImage(ctx, img); err != nil {
+	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+		if images[name], err = d.Engine.EnsureImage(ctx, wanted[name]); err != nil {
 			return err
 		}
 		d.noteImage(name, images[name], len(c.Images) == 1)
@@ -121,9 +180,7 @@ func (d *Deployment) start(ctx context.Context, c Config) error {
 		Disk: docker.DiskBacking(d.Spec.Disk), Now: c.Now,
 	})
 	if d.Docker != nil {
-		d.cluster = d.Docker.Cluster()
-		d.cluster.Roles, d.cluster.Serving = c.Roles, c.Serving
-		d.cluster.Procs = &faults{d.cluster.Procs, d}
+		d.use(d.Docker, c)
 	}
 	return err
 }
@@ -136,7 +193,9 @@ func (d *Deployment) noteImage(name string, f docker.ImageFacts, only bool) {
 		key = name + "-image"
 	}
 	d.SetVersion(key, f.Ref)
-	d.SetVersion(key+"-id", f.ID)
+	if f.ID != "" {
+		d.SetVersion(key+"-id", f.ID)
+	}
 	if f.Digest != "" {
 		d.SetVersion(key+"-digest", f.Digest)
 	}
@@ -178,7 +237,7 @@ func (d *Deployment) Logs(ctx context.Context, dir string) error {
 	if d.runData != nil {
 		return nil
 	}
-	return d.Docker.Logs(ctx, dir)
+	return d.Containers.Logs(ctx, dir)
 }
 
 // Close implements targets.System.
@@ -186,7 +245,7 @@ func (d *Deployment) Close(ctx context.Context) error {
 	if d.runData != nil {
 		return d.removeRunData(ctx)
 	}
-	return errors.Join(d.Docker.Close(ctx), d.Engine.Close())
+	return errors.Join(d.Containers.Close(ctx), d.closeEngine())
 }
 
 // Addr returns the address at which this process reaches a node's port. Call
@@ -195,7 +254,7 @@ func (d *Deployment) Addr(node string, port int) (string, error) {
 	if d.external != nil {
 		return d.external.Endpoint(node), nil
 	}
-	addr, err := d.Docker.Addr(node, port)
+	addr, err := d.Containers.Addr(node, port)
 	if err != nil || d.Spec.Route == nil {
 		return addr, err
 	}

@@ -53,38 +53,38 @@ func (d *Deployment) RemoveNode(ctx context.Context, node string) error {
 
 // RestartEmpty starts a removed node again on an empty disk.
 func (d *Deployment) RestartEmpty(ctx context.Context, node string) error {
-	if err := d.Docker.WipeVolumes(ctx, node); err != nil {
+	if err := d.Containers.WipeVolumes(ctx, node); err != nil {
 		return err
 	}
 	d.mu.Lock()
 	delete(d.removed, node)
 	d.mu.Unlock()
-	return d.Docker.Procs.Start(ctx, node)
+	return d.Procs.Start(ctx, node)
 }
 
 // RestartEmptyAs is like RestartEmpty, but starts the server with another
 // command. For example, this command can make the node join the existing nodes.
 func (d *Deployment) RestartEmptyAs(ctx context.Context, node string, cmd []string) error {
-	if err := errors.Join(d.Docker.WipeVolumes(ctx, node), d.Docker.SetCmd(node, cmd)); err != nil {
+	if err := errors.Join(d.Containers.WipeVolumes(ctx, node), d.Containers.SetCmd(node, cmd)); err != nil {
 		return err
 	}
 	d.mu.Lock()
 	delete(d.removed, node)
 	d.mu.Unlock()
-	return d.Docker.Replace(ctx, node, "")
+	return d.Containers.Replace(ctx, node, "")
 }
 
 // Upgrade implements cluster.Members. Upgrade restarts a node from another
 // image, which must be able to read the existing data, e.g. a minor release.
 func (d *Deployment) Upgrade(ctx context.Context, node, image string) error {
-	if image != "" {
+	if image != "" && d.Engine != nil {
 		got, err := d.Engine.EnsureImage(ctx, docker.Image{Ref: image})
 		if err != nil {
 			return fmt.Errorf("upgrade %s: %w", node, err)
 		}
 		image = got.Ref
 	}
-	if err := d.Docker.Replace(ctx, node, image); err != nil {
+	if err := d.Containers.Replace(ctx, node, image); err != nil {
 		return fmt.Errorf("upgrade %s: %w", node, err)
 	}
 	return nil

@@ -50,7 +50,7 @@ func (d *Deployment) Await(ctx context.Context, ask func(context.Context) error)
 			last = err
 		}
 		tell(err)
-		if dead := d.Docker.Alive(ctx, d.Members()...); dead != nil && ctx.Err() == nil {
+		if dead := d.Containers.Alive(ctx, d.Members()...); dead != nil && ctx.Err() == nil {
 			return fmt.Errorf("wait for %s: %w", d.target, dead)
 		}
 		select {
@@ -113,7 +113,7 @@ func (d *Deployment) notReadyAfter(ctx context.Context, err error) error {
 	if node := (*notReadyError)(nil); errors.As(err, &node) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), AskTimeout)
 		defer cancel()
-		lines, _ = d.Docker.Tail(ctx, node.node, logLines)
+		lines, _ = d.Containers.Tail(ctx, node.node, logLines)
 	}
 	return fmt.Errorf("wait for %s: %w: %w%s", d.target, context.Cause(ctx), err, lines)
 }

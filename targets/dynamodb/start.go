@@ -80,7 +80,7 @@ func newSystem(spec targets.Spec, url string, settings aws.Config) *system {
 func start(ctx context.Context, target string, spec targets.Spec, name string, image docker.Image, nodes func(targets.Spec, string) []docker.NodeSpec) (targets.System, error) {
 	s := newSystem(spec, "http://localhost", dummyCredentials())
 	d, err := deploy.Start(ctx, spec, deploy.Config{
-		Target: target, Images: map[string]docker.Image{name: image}, Memory: memory, CPUs: cpus,
+		Target: target, Portable: true, Images: map[string]docker.Image{name: image}, Memory: memory, CPUs: cpus,
 		Nodes: func(images map[string]docker.ImageFacts) []docker.NodeSpec { return nodes(spec, images[name].Ref) },
 	})
 	if d == nil {

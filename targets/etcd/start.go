@@ -49,7 +49,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	}
 	s := &system{}
 	d, err := deploy.Start(ctx, spec, deploy.Config{
-		Target: t.Name(), Images: map[string]docker.Image{"etcd": image()},
+		Target: t.Name(), Portable: true, Images: map[string]docker.Image{"etcd": image()},
 		Nodes:  func(images map[string]docker.ImageFacts) []docker.NodeSpec { return s.nodes(spec, images["etcd"]) },
 		Memory: memory, CPUs: cpus,
 	})

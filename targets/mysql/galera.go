@@ -62,7 +62,7 @@ func (s *system) checkGalera(ctx context.Context) error {
 	if lost > 0 {
 		return s.restoreMajority(ctx, best, lost, len(members))
 	}
-	if err := s.Docker.PutFile(ctx, deploy.PrimaryFile("")); err != nil { // from now on, no starting node creates another cluster
+	if err := s.Containers.PutFile(ctx, deploy.PrimaryFile("")); err != nil { // from now on, no starting node creates another cluster
 		return err
 	}
 	return s.askTables(ctx, members)

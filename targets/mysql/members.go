@@ -108,7 +108,7 @@ func (s *system) checkMember(ctx context.Context, node string) error {
 
 // restartEmpty starts a node on an empty disk.
 func (s *system) restartEmpty(ctx context.Context, node string) error {
-	if err := s.Docker.Procs.Kill(ctx, node); err != nil {
+	if err := s.Procs.Kill(ctx, node); err != nil {
 		return err
 	}
 	return s.RestartEmpty(ctx, node)

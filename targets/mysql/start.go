@@ -76,7 +76,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	}
 	s := &system{dialect: dialectOf(spec.Levels[levelServer]), database: "capstan", primary: deploy.NewPrimary("n1")}
 	d, err := deploy.Start(ctx, spec, deploy.Config{
-		Target: t.Name(), Images: map[string]docker.Image{name: s.dialect.image},
+		Target: t.Name(), Portable: true, Images: map[string]docker.Image{name: s.dialect.image},
 		Nodes:  func(images map[string]docker.ImageFacts) []docker.NodeSpec { return s.nodes(spec, images[name].Ref) },
 		Memory: memory, CPUs: cpus, Now: s.nodeTime,
 	})

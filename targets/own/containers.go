@@ -179,7 +179,7 @@ func (c *clients) primaries(ctx context.Context, nodes []string) (all []string, 
 	for _, n := range nodes {
 		leader, err := c.askLeader(ctx, n)
 		errs = append(errs, err)
-		if err == nil && (leader == n || strings.Contains(leader, n+":")) {
+		if err == nil && (leader == n || strings.Contains(leader, n+":") || c.s.pods != "" && strings.Contains(leader, n+".")) {
 			all = append(all, n)
 		}
 	}

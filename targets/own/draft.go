@@ -15,6 +15,9 @@ import (
 type Where struct {
 	Image, Build, Compose string
 	Endpoints             []string
+	// Pods is a selector of labels. Ports are the ports that these pods declare.
+	Pods  string
+	Ports []int
 }
 
 var draft = template.Must(template.New("draft").Parse(`# A system of your own. Try it: capstan run {{.File}}
@@ -38,6 +41,13 @@ port: 8080                      # at which the nodes answer
 compose: {{.Compose}}
 services: [{{.Services}}]       # remove those that are no nodes, like a proxy
 port: {{.Port}}                      # at which each node answers, inside its container
+{{- else if .Pods}}
+
+pods: {{printf "%q" .Pods}}    # in the context and namespace of kubectl; --context and --namespace choose others
+port: {{.Port}}                      # at which each pod answers
+{{- if .URL}}
+url: {{.URL}}
+{{- end}}
 {{- else}}
 
 endpoints: [{{.Addresses}}]
@@ -102,14 +112,21 @@ func requestsFor(scheme string) requests {
 	}
 }
 
+// usualURLs contains the URLs of the protocols that usually have these ports.
+var usualURLs = map[int]string{
+	5432: "postgres://postgres:${DB_PASSWORD}@${address}/postgres",
+	3306: "mysql://root:${DB_PASSWORD}@${address}/test",
+	6379: "redis://${address}",
+}
+
 // Draft returns the first version of a file that describes a system, with
 // comments. file is the path of the new file.
 func Draft(file string, w Where) ([]byte, error) {
 	d := struct {
 		Where
-		File, Services, Addresses string
-		Port                      int
-		Requests                  requests
+		File, Services, Addresses, URL string
+		Port                           int
+		Requests                       requests
 	}{Where: w, File: file, Port: 8080}
 	scheme := ""
 	var addresses []string
@@ -123,6 +140,15 @@ func Draft(file string, w Where) ([]byte, error) {
 		}
 		scheme = u.Scheme
 		addresses = append(addresses, strconv.Quote(e))
+	}
+	if len(w.Ports) > 0 {
+		d.Port = w.Ports[0]
+	}
+	for _, port := range w.Ports {
+		if url := usualURLs[port]; url != "" {
+			d.Port, d.URL = port, url
+			scheme, _, _ = strings.Cut(url, ":")
+		}
 	}
 	d.Addresses, d.Requests = strings.Join(addresses, ", "), requestsFor(scheme)
 	if w.Compose != "" {

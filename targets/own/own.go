@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/internal/kubernetes"
 	"github.com/capstan-dev/capstan/targets"
 )
 
@@ -40,6 +41,8 @@ func (t *Target) Topologies() []targets.Topology {
 		top.Min, top.Max, top.Names = s.nodes, s.nodes, s.project.names
 	}
 	switch {
+	case s.pods != "":
+		top.Nodes, top.Min, top.Max, top.Pods, top.Shared, top.Faults = 0, 0, kubernetes.MaxPods, true, true, podFaults()
 	case len(s.localNodes) > 0:
 		top.Min, top.Max = s.nodes, s.nodes
 	case len(s.endpoints) == 0:
@@ -103,6 +106,8 @@ func (t *Target) Start(ctx context.Context, spec targets.Spec) (targets.System, 
 		return nil, t.s.missing
 	case len(t.s.endpoints) > 0:
 		return startOutside(t.s, spec)
+	case t.s.pods != "":
+		return attachPods(ctx, t.s, spec)
 	case t.s.project != nil:
 		return startStack(ctx, t.s, spec)
 	case len(t.s.localNodes) > 0:

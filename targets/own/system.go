@@ -44,6 +44,9 @@ type system struct {
 	// project is set if the nodes are services of a Compose file.
 	project *project
 
+	// pods selects the nodes by their labels, if they run on Kubernetes.
+	pods string
+
 	// endpoints are the addresses of a system that somebody else runs.
 	endpoints []string
 
@@ -102,6 +105,7 @@ func (r *reader) readSystem(root yamlnode.Field) {
 	fields := map[string]func(yamlnode.Field){
 		"image":     func(f yamlnode.Field) { s.image = r.Text(f) },
 		"build":     func(f yamlnode.Field) { s.build = r.localPath(f) },
+		"pods":      func(f yamlnode.Field) { s.pods = r.selector(f) },
 		"files":     func(f yamlnode.Field) { s.files = r.localFiles(f) },
 		"command":   func(f yamlnode.Field) { s.command = r.readCommand(f, nodeVariables()) },
 		"env":       func(f yamlnode.Field) { s.env = r.environment(f) },
@@ -167,9 +171,10 @@ func (r *reader) checkUseless(given map[string]*yamlnode.Field) {
 		fields []string
 	}{
 		{s.image+s.build != "", "image or build", []string{"files", "command", "env", "data", "nodes", "memory"}},
-		{len(s.endpoints) == 0, "image, build or compose", []string{"port", "url", "logs"}},
+		{len(s.endpoints) == 0, "image, build, compose or pods", []string{"port", "url"}},
+		{len(s.endpoints) == 0 && s.pods == "", "image, build or compose", []string{"logs"}},
 		{s.project != nil, "compose", []string{"services"}},
-		{s.project != nil || len(s.endpoints) > 0, "compose or endpoints, because capstan removes the containers that it starts", []string{"cleanup"}},
+		{s.project != nil || s.pods != "" || len(s.endpoints) > 0, "compose, pods or endpoints, because capstan removes the containers that it starts", []string{"cleanup"}},
 		{len(s.client) > 0, "client", []string{"workloads"}},
 		{len(s.client) == 0 && !s.inStatements(), "requests over HTTP or gRPC", []string{"fail", "unmet", "error", "headers"}},
 	} {
@@ -185,14 +190,14 @@ func (r *reader) checkUseless(given map[string]*yamlnode.Field) {
 func (r *reader) check(root yamlnode.Field) {
 	s := r.s
 	where := 0
-	for _, given := range []bool{s.image != "", s.build != "", s.project != nil, len(s.endpoints) > 0} {
+	for _, given := range []bool{s.image != "", s.build != "", s.project != nil, s.pods != "", len(s.endpoints) > 0} {
 		if given {
 			where++
 		}
 	}
 	switch {
 	case where != 1:
-		r.Errorf(root, "want one of image, build, compose and endpoints: an image for the nodes, the folder of a Dockerfile, a Compose file, or the URLs of a system that runs already")
+		r.Errorf(root, "want one of image, build, compose, pods and endpoints: an image for the nodes, the folder of a Dockerfile, a Compose file, the labels of pods on Kubernetes, or the URLs of a system that runs already")
 	case len(s.endpoints) == 0 && s.port == 0:
 		r.Errorf(root, "the field port is missing: the port at which the nodes answer")
 	case len(s.requests) == 0 && len(s.client) == 0:

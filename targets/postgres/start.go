@@ -64,7 +64,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 
 // config describes how the topology runs in containers.
 func (s *system) config(target string, spec targets.Spec) deploy.Config {
-	c := deploy.Config{Target: target, Memory: memory, CPUs: cpus, Now: s.nodeTime}
+	c := deploy.Config{Target: target, Portable: true, Memory: memory, CPUs: cpus, Now: s.nodeTime}
 	img, make := image(), nodes
 	if spec.Topology == patroni {
 		img, make = patroniImage(), patroniNodes

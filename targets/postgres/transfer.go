@@ -116,7 +116,7 @@ func (s *system) waitForAnswer(ctx context.Context, node string) error {
 		if err == nil || ctx.Err() != nil || time.Since(began) > bootTimeout {
 			return err
 		}
-		if state, serr := s.Docker.Procs.State(ctx, node); serr != nil || state != cluster.Running {
+		if state, serr := s.Procs.State(ctx, node); serr != nil || state != cluster.Running {
 			return errors.Join(err, serr)
 		}
 		select {
@@ -265,13 +265,13 @@ func (s *system) rejoin(ctx context.Context, node string) error {
 	if row[0] == "t" && s.missingFor(node) < rejoinAfter {
 		return s.changePrimary(ctx, node, s.primary.Node())
 	}
-	if err := s.Docker.Procs.Kill(ctx, node); err != nil {
+	if err := s.Procs.Kill(ctx, node); err != nil {
 		return err
 	}
 	if row[0] == "t" {
 		return s.RestartEmpty(ctx, node)
 	}
-	return s.Docker.Procs.Start(ctx, node)
+	return s.Procs.Start(ctx, node)
 }
 
 // forgetMissing resets the record of nodes that do not stream.

@@ -74,7 +74,7 @@ func (s *system) assignSlots(ctx context.Context, i int, node string) error {
 		commands = append(commands, command{"CLUSTER", "ADDSLOTSRANGE", i * slots / shards, (i+1)*slots/shards - 1})
 	}
 	if i > 0 {
-		commands = append(commands, command{"CLUSTER", "MEET", s.Docker.Nodes[0].IP.String(), serverPort})
+		commands = append(commands, command{"CLUSTER", "MEET", s.Containers.IP(s.Cluster().Nodes[0]).String(), serverPort})
 	}
 	for _, c := range commands {
 		if _, err := s.askNode(ctx, node, c); err != nil && !strings.Contains(err.Error(), "already") {
@@ -99,5 +99,5 @@ const formTimeout = 20 * time.Second
 // address returns the address that a node announces to its peers.
 func (s *system) address(node string) string {
 	i := slices.Index(s.Cluster().Nodes, node)
-	return fmt.Sprintf("%s:%d", s.Docker.Nodes[i].IP, serverPort)
+	return fmt.Sprintf("%s:%d", s.Containers.IP(s.Cluster().Nodes[i]), serverPort)
 }

@@ -63,7 +63,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	s := &system{}
 	roles, serving := nodeLayout(spec)
 	d, err := deploy.Start(ctx, spec, deploy.Config{
-		Target: t.Name(), Images: map[string]docker.Image{"redis": image()},
+		Target: t.Name(), Portable: true, Images: map[string]docker.Image{"redis": image()},
 		Nodes: func(images map[string]docker.ImageFacts) []docker.NodeSpec { return nodes(spec, images["redis"]) },
 		Roles: roles, Serving: serving,
 		Memory: memory, CPUs: cpus, Now: s.nodeTime,

@@ -44,7 +44,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 		return s.connectExternal(ctx)
 	}
 	d, err := deploy.Start(ctx, spec, deploy.Config{
-		Target: t.Name(), Images: map[string]docker.Image{emulator: image()},
+		Target: t.Name(), Portable: true, Images: map[string]docker.Image{emulator: image()},
 		Nodes:  func(images map[string]docker.ImageFacts) []docker.NodeSpec { return nodes(spec, images[emulator].Ref) },
 		Memory: memory, CPUs: cpus,
 	})

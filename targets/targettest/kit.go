@@ -20,7 +20,8 @@ import (
 
 // Request returns a request for a topology with its default size and levels.
 // The parameter `changes` contains texts of the form "name=value", where name
-// is a level or the word version.
+// is a level or the word version. The text "on=kubernetes" chooses the cluster and
+// the namespace of kubectl.
 func Request(t T, target targets.Target, topology string, changes ...string) targets.Spec {
 	t.Helper()
 	spec := targets.Spec{
@@ -39,6 +40,10 @@ func Request(t T, target targets.Target, topology string, changes ...string) tar
 		name, value, _ := strings.Cut(c, "=")
 		if name == "version" {
 			spec.Version = value
+			continue
+		}
+		if c == "on=kubernetes" {
+			spec.OnKubernetes = true
 			continue
 		}
 		if _, ok := spec.Levels[name]; !ok {
@@ -85,7 +90,7 @@ func Engine(t T) *docker.Engine {
 func Boot(ctx context.Context, t T, target targets.Target, spec targets.Spec) targets.System {
 	t.Helper()
 	var e *docker.Engine
-	if _, ok := t.(*testing.T); ok { // an examination may be of a system without containers
+	if _, ok := t.(*testing.T); ok && !spec.OnKubernetes { // an examination may be of a system without containers
 		e = Engine(t)
 	}
 	s, err := target.Start(ctx, spec)

@@ -52,6 +52,7 @@ func Faults() []nemesis.Kind {
 	return []nemesis.Kind{
 		nemesis.Partition(),
 		nemesis.Isolate(),
+		nemesis.Machine(),
 		nemesis.Clients(),
 		nemesis.Delay(),
 		nemesis.Loss(),
@@ -61,6 +62,7 @@ func Faults() []nemesis.Kind {
 		nemesis.Rate(),
 		nemesis.Kill(),
 		nemesis.Stop(),
+		nemesis.Delete(),
 		nemesis.Pause(),
 		nemesis.Suspend(),
 		nemesis.Crash(),

@@ -1,0 +1,65 @@
+package harness
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/capstan-dev/capstan/plan"
+	"github.com/capstan-dev/capstan/targets"
+)
+
+// DockerFaults lists the kinds of faults that capstan cannot cause on Kubernetes,
+// because they need the machine of a node or replace its container.
+func DockerFaults() []string {
+	return append(targets.ClockFaults(), "crash", "disk-full", "disk-readonly", "disk-slow", "disk-error", "disk-damage", "cpu", "memory", "upgrade")
+}
+
+// placeNodes checks where the plan wants the nodes to run, and gives the topology
+// the faults that are possible there.
+func (s *Experiment) placeNodes(p plan.Plan) error {
+	var errs []error
+	refuse := func(field, format string, args ...any) {
+		errs = append(errs, p.LocateError(field, fmt.Errorf(format, args...)))
+	}
+	switch {
+	case s.Topology.Pods && p.On == plan.OnDocker:
+		refuse("on", "the nodes of %s are pods, which only run on kubernetes", p.Target)
+	case s.Topology.Pods:
+	case p.On != "" && !s.startsContainers() && (p.On == plan.OnKubernetes || !plan.IsFileName(p.Target)):
+		refuse("on", "capstan starts no containers for target %s, so the setting on has no effect", p.Target)
+	case p.On == plan.OnKubernetes && plan.IsFileName(p.Target):
+		refuse("on", "capstan starts the image of %s only in Docker; on Kubernetes, start the pods yourself, and select them with the field pods", p.Target)
+	case p.On == plan.OnKubernetes:
+		if p.Disk != "" && p.Disk != plan.Disks()[0] {
+			refuse("disk", "disks of the kind %s only work in Docker", p.Disk)
+		}
+		faults := slices.DeleteFunc(slices.Clone(s.Topology.Faults), func(kind string) bool { return slices.Contains(DockerFaults(), kind) })
+		if slices.Contains(faults, "isolate") {
+			faults = append(faults, "machine")
+		}
+		s.Topology.Faults = faults
+	default:
+		for _, f := range [][2]string{{"context", p.Context}, {"namespace", p.Namespace}, {"agent-image", p.AgentImage}} {
+			if f[1] != "" {
+				refuse(f[0], "the setting %s only has an effect on Kubernetes; add --on kubernetes", f[0])
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// explainByEngine returns an error if the engine is the reason why a topology lacks
+// a kind of fault.
+func explainByEngine(p plan.Plan, kind string, t targets.Topology) error {
+	switch {
+	case (t.Pods || p.On == plan.OnKubernetes) && slices.Contains(DockerFaults(), kind):
+		return fmt.Errorf("fault %s only works in Docker, because capstan has no access to the machines of Kubernetes", kind)
+	case t.Pods && slices.Contains(targets.ContainerFaults(), kind):
+		return fmt.Errorf("fault %s cannot work in your own pods: the first process of a container ignores SIGKILL and SIGSTOP from inside its pod, "+
+			"and the kubelet decides when it starts again; use stop, delete or delete(now)", kind)
+	case kind == "machine" && p.On != plan.OnKubernetes && slices.Contains(t.Faults, "isolate"):
+		return errors.New("fault machine needs nodes on several machines, which only Kubernetes has")
+	}
+	return nil
+}

@@ -1,0 +1,82 @@
+// Package pod contains the agents that only run on Kubernetes: the supervisor of a
+// server, the relay for the connections of the clients, and the agent that asks a
+// container to stop.
+package pod
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/capstan-dev/capstan/internal/agent"
+	"github.com/capstan-dev/capstan/internal/agent/links"
+)
+
+// These are the kinds of agents, as in `capstan agent KIND`.
+const (
+	Links      = "pod-links"
+	Supervisor = "pod-supervisor"
+	Relay      = "pod-relay"
+	// Terminator sends SIGTERM to the container whose id is in ContainerVariable.
+	Terminator = "pod-terminator"
+)
+
+// ContainerVariable is the environment variable for the Terminator.
+const ContainerVariable = "CAPSTAN_CONTAINER"
+
+// VerbProtocol answers with Protocol. The harness and the image of the agents may
+// come from different releases, so raise Protocol whenever a request changes.
+const (
+	VerbProtocol = "pod.protocol"
+	Protocol     = 1
+)
+
+// longestSilence is the time without a request after which an agent ends. Its
+// input does not end if the harness has never attached, or has lost its network.
+const longestSilence = 45 * time.Second
+
+// Serve runs an agent until its input or ctx ends.
+func Serve(ctx context.Context, kind string, in io.Reader, out, log io.Writer) error {
+	var part agent.Part
+	switch kind {
+	case Relay:
+		return serveRelay(in, out)
+	case Terminator:
+		return terminate(os.Getenv(ContainerVariable))
+	case Links:
+		part = links.New()
+	case Supervisor:
+		var err error
+		if part, err = newSupervisor(); err != nil {
+			return err
+		}
+	default:
+		return fmt.Errorf("unknown kind of agent %q", kind)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	heard := watchedInput{in, time.AfterFunc(longestSilence, cancel)}
+	return agent.Serve(heard, out, agent.Config{Parts: []agent.Part{withProtocol{part}}, Stop: ctx, Log: log})
+}
+
+type watchedInput struct {
+	io.Reader
+	silence *time.Timer
+}
+
+func (w watchedInput) Read(p []byte) (int, error) {
+	defer w.silence.Reset(longestSilence)
+	return w.Reader.Read(p)
+}
+
+type withProtocol struct{ agent.Part }
+
+func (p withProtocol) Verbs() map[string]agent.Verb {
+	all := map[string]agent.Verb{VerbProtocol: agent.Handle(func(context.Context, agent.None) (int, error) { return Protocol, nil })}
+	for name, v := range p.Part.Verbs() {
+		all[name] = v
+	}
+	return all
+}
