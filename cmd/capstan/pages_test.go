@@ -79,7 +79,7 @@ func TestPagesOnRealClusters(t *testing.T) {
 func runPages(t *testing.T, engine bool) {
 	for _, p := range readPages(t) {
 		commands := slices.DeleteFunc(p.commands(), func(c string) bool { return needsEngine.MatchString(c) != engine || needsOthers.MatchString(c) })
-		if len(commands) == 0 {
+		if len(commands) == 0 || p.name == "kubernetes.md" { // TestKubernetes has the cluster for that page
 			continue
 		}
 		t.Run(p.name, func(t *testing.T) {
