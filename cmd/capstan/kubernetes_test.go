@@ -44,6 +44,7 @@ func TestKubernetes(t *testing.T) {
 			"all faults":     in(testFaultsOnPods),
 			"replaced pod":   in(testReplacedPod),
 			"killed harness": in(testKilledHarness),
+			"in the cluster": in(testInCluster),
 			"refusals":       in(testRefusals),
 			"postgres":       in(func(n *namespace) { n.runBuiltIn("postgres/sync", "partition", "kill") }),
 			"etcd":           in(func(n *namespace) { n.runBuiltIn("etcd", "partition", "machine(primary)", "pause") }),
@@ -264,6 +265,20 @@ func testPlantedBug(n *namespace) {
 	if _, err := os.Stat(filepath.Join(n.dir, "out/nodes/db-2/db.log")); err != nil {
 		n.Error(err)
 	}
+}
+
+// testInCluster runs capstan in a pod. This cluster has no Service for its API server.
+func testInCluster(n *namespace) {
+	n.startStore(true)
+	n.kubectl("run", "harness", "--image", testAgentImage, "--image-pull-policy=Never", `--overrides={"spec": {"serviceAccountName": "tester"}}`,
+		"--env=KUBERNETES_SERVICE_HOST=10.201.0.1", "--env=KUBERNETES_SERVICE_PORT=6443", "--command", "--", "sleep", "infinity")
+	n.kubectl("wait", "--for=condition=Ready", "pod/harness", "--timeout="+patience.String())
+	n.kubectl("cp", filepath.Join(n.dir, "db.yaml"), "harness:/db.yaml")
+	n.wantText(n.kubectl("exec", "harness", "--", "/capstan", "run", "db.yaml", "--agent-image", testAgentImage, "-o", "/out", "--time-limit", "14s",
+		"--fault", "clients(db-0) 2s @2s", "--fault", "delay(50ms) 3s @7s"), "NO VIOLATION FOUND")
+	n.kubectl("cp", "harness:/out", filepath.Join(n.dir, "out"))
+	n.wantProven("clients", "delay")
+	n.awaitNothingLeft("db-0", "db-1", "db-2")
 }
 
 func testFaultsOnPods(n *namespace) {

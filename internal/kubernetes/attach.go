@@ -57,7 +57,8 @@ type podNode struct {
 	pod      *core.Pod   // as it was when it became the node
 	agent    *agent.Pipe // its latest agent
 	agentPod types.UID
-	lost     error       // why the node is away
+	lost     error // why the node is away
+	lostAt   time.Time
 	ended    incarnation // what a fault has ended last
 }
 
@@ -110,7 +111,9 @@ func (c *Client) Attach(ctx context.Context, spec AttachSpec) (*Attached, error)
 	for _, n := range a.nodes {
 		s.tasks.Go(func() { a.follow(n) })
 	}
-	s.tasks.Go(a.followClients)
+	if !c.inCluster {
+		s.tasks.Go(a.followClients)
+	}
 	return a, nil
 }
 
@@ -290,8 +293,7 @@ func (a *Attached) Cluster() *cluster.Cluster {
 	return v
 }
 
-// Addr returns an address on this machine that leads to a port of a node, also
-// after its pod was replaced.
+// Addr returns the address at which this process reaches a port of a node.
 func (a *Attached) Addr(node string, port int) (string, error) {
 	n, err := a.node(node)
 	if err != nil {
@@ -300,10 +302,7 @@ func (a *Attached) Addr(node string, port int) (string, error) {
 	address := func() netip.Addr { // the old address may belong to another pod by now
 		return addressOf(cmp.Or(a.pods.now().same(n.current()), &core.Pod{}))
 	}
-	if !address().IsValid() {
-		return "", fmt.Errorf("%s has no running pod", node)
-	}
-	return a.listen(endpoint{node, port}, address)
+	return a.route(endpoint{node, port}, address)
 }
 
 // Endpoints returns addresses on this machine for the TCP ports that a node declares.

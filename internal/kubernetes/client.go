@@ -4,7 +4,7 @@
 // client library.
 //
 // Each pod gets an agent for its links. One more pod, that of the clients, relays
-// their connections. It belongs to a Job, which owns everything that capstan
+// their connections, unless capstan itself runs in the cluster. It belongs to a Job, which owns everything that capstan
 // creates. When capstan dies, the input of all agents ends. They heal their links,
 // the Job ends, and Kubernetes removes it with all that it owns.
 package kubernetes
@@ -56,9 +56,10 @@ type Client struct {
 	// Host is the address of the API server, and Version its release.
 	Host, Version string
 
-	config *rest.Config
-	api    *rest.RESTClient
-	log    *slog.Logger
+	inCluster bool // true if this process runs in a pod of this cluster
+	config    *rest.Config
+	api       *rest.RESTClient
+	log       *slog.Logger
 }
 
 // Connect connects to the cluster that kubectl would use, or to the one in which
@@ -103,6 +104,7 @@ func (c *Client) loadConfig() error {
 	meta.AddToGroupVersion(scheme, core.SchemeGroupVersion)
 	config.GroupVersion, config.NegotiatedSerializer = &core.SchemeGroupVersion, serializer.NewCodecFactory(scheme).WithoutConversion()
 	config.QPS, config.UserAgent, config.WarningHandler = -1, "capstan", rest.NoWarnings{}
+	c.inCluster = c.Context+raw.CurrentContext == "" && os.Getenv("KUBERNETES_SERVICE_HOST") != ""
 	c.config, c.Host, c.Context = config, config.Host, cmp.Or(c.Context, raw.CurrentContext, "in-cluster")
 	c.api, err = rest.RESTClientFor(config)
 	return err

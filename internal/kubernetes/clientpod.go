@@ -95,11 +95,10 @@ func (s *session) connectClients(ctx context.Context, j *job) error {
 	if err == nil {
 		c.agent, err = s.attachAgent(ctx, cluster.Clients, c.pod, clientsContainer)
 	}
-	if err == nil {
-		err = s.startRelay(ctx, c)
-	}
-	if err == nil {
-		err = s.links.AddClients(ctx, c.agent, addressOf(c.pod))
+	if err == nil && !s.c.inCluster { // otherwise the pod only keeps the Job alive
+		if err = s.startRelay(ctx, c); err == nil {
+			err = s.links.AddClients(ctx, c.agent, addressOf(c.pod))
+		}
 	}
 	if err == nil && s.clients.Load() != nil { // the rules name the address of the previous pod
 		err = s.links.Restore(ctx)

@@ -48,7 +48,9 @@ func (a *Attached) follow(n *podNode) {
 func (a *Attached) markAway(n *podNode) {
 	n.mu.Lock()
 	pipe, why := n.agent, n.agent.GoneError()
-	n.lost = cmp.Or(why, n.lost)
+	if why != nil && n.lost == nil {
+		n.lost, n.lostAt = why, time.Now().Add(-noticedAfter(why))
+	}
 	n.mu.Unlock()
 	if why != nil {
 		a.links.MarkAway(n.name, pipe, time.Now().Add(-noticedAfter(why)))
@@ -144,7 +146,7 @@ func (a *Attached) followClients() {
 }
 
 func (a *Attached) awaitClients(ctx context.Context) error {
-	return poll(ctx, func() error { return a.clients.Load().agent.GoneError() })
+	return poll(ctx, func() error { return a.clientsError() })
 }
 
 // poll waits until the function returns nil.
@@ -184,10 +186,16 @@ func (a *Attached) look(n *podNode) (incarnation, error) {
 		return now, fmt.Errorf("the pod %s %w", p.Name, errDeleted)
 	case s.State.Running == nil:
 		return now, fmt.Errorf("the container %s of pod %s does not run", s.Name, p.Name)
-	case errors.Is(n.lost, errSilent) && n.agentPod == p.UID:
+	case n.lost != nil && n.agentPod == p.UID && time.Since(n.lostAt) >= silentSeconds*time.Second && kubeletIsLate(p):
 		return now, fmt.Errorf("the pod %s on the machine %s %w", p.Name, p.Spec.NodeName, errSilent)
 	}
 	return now, nil
+}
+
+// kubeletIsLate returns true unless the kubelet has started the newest agent of a pod.
+func kubeletIsLate(p *core.Pod) bool {
+	_, s := lastAgent(p)
+	return s.Running == nil && s.Terminated == nil
 }
 
 // checkNode returns an error unless the server and the agent of a node run.
@@ -197,12 +205,12 @@ func (a *Attached) checkNode(n *podNode) error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return errors.Join(n.lost, n.agent.GoneError())
+	return cmp.Or(n.lost, n.agent.GoneError())
 }
 
 // Await waits until all nodes and the pod of the clients are there.
 func (a *Attached) Await(ctx context.Context) error {
-	return poll(ctx, func() error { return errors.Join(task.Each(a.nodes, a.checkNode), a.clients.Load().agent.GoneError()) })
+	return poll(ctx, func() error { return errors.Join(task.Each(a.nodes, a.checkNode), a.clientsError()) })
 }
 
 // reportIncidents implements the function Incidents of cluster.Cluster.
@@ -230,7 +238,7 @@ func (a *Attached) reportIncidents(ctx context.Context, report func(cluster.Inci
 			}
 			known[n.name], down[n.name] = now, err != nil
 		}
-		if err := a.clients.Load().agent.GoneError(); cutOff != (err != nil) {
+		if err := a.clientsError(); cutOff != (err != nil) {
 			cutOff = !cutOff
 			for _, n := range a.nodes {
 				report(clientsIncident(n.name, err))

@@ -35,14 +35,6 @@ var (
 	startRules  = []rule{{"", []string{"pods"}, []string{"create"}}}
 )
 
-// Role returns the lines of a Role with all rights that capstan needs.
-func Role() (lines []string) {
-	for _, r := range slices.Concat(commonRules, attachRules, startRules) {
-		lines = append(lines, r.String())
-	}
-	return lines
-}
-
 // CheckRights returns an error with the lines that the user's Role lacks: for
 // Start if `start` is true, and otherwise for Attach.
 func (c *Client) CheckRights(ctx context.Context, start bool) error {

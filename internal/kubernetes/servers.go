@@ -141,7 +141,7 @@ func (k *Cluster) WipeVolumes(ctx context.Context, node string) error {
 // Alive returns an error if the server or an agent of a node is dead. If no nodes
 // are given, Alive checks all nodes.
 func (k *Cluster) Alive(ctx context.Context, nodes ...string) error {
-	if err := k.clients.Load().agent.GoneError(); err != nil {
+	if err := k.clientsError(); err != nil {
 		return fmt.Errorf("the pod of the clients has ended, and with it the cluster: %w", err)
 	}
 	return task.Each(k.nodes, func(n *node) error {
@@ -204,7 +204,7 @@ const askEvery = 500 * time.Millisecond
 func (k *Cluster) reportIncidents(ctx context.Context, report func(cluster.Incident)) {
 	_ = task.Each(k.nodes, func(n *node) error {
 		for dead, cutOff := false, false; task.Sleep(ctx, askEvery) == nil; {
-			if err := k.clients.Load().agent.GoneError(); err != nil && !cutOff {
+			if err := k.clientsError(); err != nil && !cutOff {
 				cutOff = true
 				report(clientsIncident(n.name, err))
 			}

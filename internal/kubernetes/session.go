@@ -64,7 +64,35 @@ func (c *Client) newSession(ctx context.Context, run string) (s *session, err er
 		s.stop()
 		return nil, err
 	}
+	if c.inCluster {
+		ip, err := c.ownAddress()
+		if err == nil {
+			err = s.links.AddLocalClients(ip)
+		}
+		if err != nil {
+			s.stop()
+			return nil, fmt.Errorf("prepare the canaries of the clients: %w", err)
+		}
+	}
 	return s, nil
+}
+
+// ownAddress returns the address of the pod in which this process runs.
+func (c *Client) ownAddress() (netip.Addr, error) {
+	conn, err := net.Dial("udp", strings.TrimPrefix(c.Host, "https://")) // this sends nothing
+	if err != nil {
+		return netip.Addr{}, err
+	}
+	defer conn.Close()
+	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap(), nil
+}
+
+// clientsError returns an error while the clients have no way to the nodes.
+func (s *session) clientsError() error {
+	if s.c.inCluster {
+		return nil
+	}
+	return s.clients.Load().agent.GoneError()
 }
 
 func (s *session) metadata(name, role string) meta.ObjectMeta {
@@ -115,10 +143,16 @@ func (s *session) waitForLinks(ctx context.Context) error {
 	return s.links.CompareClocks(ctx)
 }
 
-// listen returns an address on this machine whose connections lead to a port of a
-// node, through the pod of the clients.
-func (s *session) listen(to endpoint, address func() netip.Addr) (string, error) {
-	if err := s.clients.Load().agent.GoneError(); err != nil {
+// route returns the address at which this process reaches a port of a node. Outside
+// the cluster, this is an address on this machine whose connections go through the
+// pod of the clients.
+func (s *session) route(to endpoint, address func() netip.Addr) (string, error) {
+	if ip := address(); !ip.IsValid() {
+		return "", fmt.Errorf("%s has no running pod", to.node)
+	} else if s.c.inCluster {
+		return netip.AddrPortFrom(ip, uint16(to.port)).String(), nil
+	}
+	if err := s.clientsError(); err != nil {
 		return "", err
 	}
 	s.mu.Lock()
@@ -170,6 +204,7 @@ func (s *session) close(ctx context.Context) error {
 	defer cancel()
 	s.stop()
 	s.tasks.Wait()
+	s.links.Close()
 	s.leases.Wait()
 	s.mu.Lock()
 	pipes, jobs := s.pipes, s.jobs

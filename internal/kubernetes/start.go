@@ -206,13 +206,13 @@ func (k *Cluster) IP(node string) netip.Addr {
 	return addressOf(n.pod)
 }
 
-// Addr returns an address on this machine that leads to a port of a node.
+// Addr returns the address at which this process reaches a port of a node.
 func (k *Cluster) Addr(node string, port int) (string, error) {
 	n, err := k.node(node)
 	if err != nil {
 		return "", err
 	}
-	return k.listen(endpoint{node, port}, func() netip.Addr {
+	return k.route(endpoint{node, port}, func() netip.Addr {
 		if n.supervisor.IsGone() { // its address may belong to another pod by now
 			return netip.Addr{}
 		}

@@ -28,6 +28,7 @@ const CanaryPort = 21347
 // fault.
 type Network struct {
 	log        *slog.Logger
+	port       int                       // of the canaries
 	memberList atomic.Pointer[[]*Member] // replaced as a whole, never changed; see members
 	// Gateways are the source addresses of packets from the harness to the
 	// nodes.
@@ -103,13 +104,13 @@ type Timing struct {
 }
 
 // New returns a network without nodes, see AddMember.
-func New(log *slog.Logger) *Network { return &Network{log: log} }
+func New(log *slog.Logger) *Network { return &Network{log: log, port: CanaryPort} }
 
 // AddMember adds a node to the network, and prepares its agent. If the network
 // already has a node of this name, the new node replaces it. The new agent has
 // no rules yet, see Restore.
 func (w *Network) AddMember(ctx context.Context, m *Member) (links.Facts, error) {
-	f, err := m.setUpAgent(ctx)
+	f, err := m.setUpAgent(ctx, w.port)
 	if err != nil {
 		return f, err
 	}
@@ -146,8 +147,8 @@ func (w *Network) allMembers() []*Member {
 
 // setUpAgent tells the agent the name of its node, and asks for the node's
 // addresses and the properties of its kernel.
-func (m *Member) setUpAgent(ctx context.Context) (f links.Facts, err error) {
-	if err := m.Agent.Call(ctx, links.VerbHello, links.Hello{Name: senderName(m.Name), Port: CanaryPort}, &f); err != nil {
+func (m *Member) setUpAgent(ctx context.Context, port int) (f links.Facts, err error) {
+	if err := m.Agent.Call(ctx, links.VerbHello, links.Hello{Name: senderName(m.Name), Port: port}, &f); err != nil {
 		return f, err
 	}
 	if !slices.Contains(f.Addrs, m.IP) {

@@ -36,10 +36,14 @@ func (m *Member) forget(ctx context.Context, nonce string) error {
 func (m *Member) addresses() []netip.Addr { return []netip.Addr{m.IP} }
 
 // localStation is a station in this process.
-type localStation struct{ *links.Station }
+type localStation struct {
+	*links.Station
+	port  int
+	addrs []netip.Addr
+}
 
 func (s localStation) send(ctx context.Context, f links.CanaryBatch) error {
-	s.Send(f, CanaryPort, ctx.Done())
+	s.Send(f, s.port, ctx.Done())
 	return ctx.Err()
 }
 
@@ -52,7 +56,7 @@ func (s localStation) forget(_ context.Context, nonce string) error {
 	return nil
 }
 
-func (s localStation) addresses() []netip.Addr { return s.Addrs() }
+func (s localStation) addresses() []netip.Addr { return s.addrs }
 
 func (w *Network) clientStation() station {
 	if s := w.clients.Load(); s != nil {
@@ -95,7 +99,7 @@ func (w *Network) ListenForClients(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("the network of the nodes is not on this machine, or the engine runs without root: %w", err)
 	}
-	w.clients.Store(new(station(localStation{s})))
+	w.clients.Store(new(station(localStation{s, CanaryPort, s.Addrs()})))
 	if missing, err := w.awaitCanaries(ctx, clientsTime); err != nil {
 		s.Close()
 		w.clients.Store(nil)
@@ -117,6 +121,25 @@ func (w *Network) AddClients(ctx context.Context, a *agent.Pipe, ip netip.Addr) 
 	w.clients.Store(new(station(&Member{Name: cluster.Clients, IP: ip, Agent: a})))
 	w.clocks.reset()
 	return nil
+}
+
+// sharedPorts is how many clusters can have their clients at the same address.
+const sharedPorts = 64
+
+// AddLocalClients is like AddClients for clients in this process, which has the
+// given address. Call it before AddMember, because it may choose another port for
+// the canaries.
+func (w *Network) AddLocalClients(ip netip.Addr) (err error) {
+	for w.port = CanaryPort; w.port < CanaryPort+sharedPorts; w.port++ {
+		var s *links.Station
+		if s, err = links.NewStation(cluster.Clients, netip.AddrPortFrom(ip, uint16(w.port))); err == nil {
+			w.Gateways = []netip.Addr{ip}
+			w.clients.Store(new(station(localStation{s, w.port, w.Gateways})))
+			w.clocks.reset()
+			break
+		}
+	}
+	return err
 }
 
 // Close closes the sockets that this process uses for canaries.

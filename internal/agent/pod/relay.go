@@ -90,6 +90,7 @@ func (c *RelayClient) Forward(ctx context.Context, client net.Conn, addr string)
 		return fmt.Errorf("connect to %s: %w", addr, err)
 	}
 	defer answer.Body.Close()
+	defer client.Close() // first, because the body waits for the end of the input
 	if answer.StatusCode != http.StatusOK {
 		why, _ := io.ReadAll(answer.Body) // the status is enough
 		return fmt.Errorf("connect to %s: %s", addr, why)
