@@ -195,7 +195,7 @@ func TestFilesOfThePages(t *testing.T) {
 	for _, p := range readPages(t) {
 		for _, text := range p.blocks("yaml") {
 			first, _, _ := strings.Cut(text, ":")
-			if first == "name" || first == "include" { // for GitHub and GitLab
+			if first == "name" || first == "include" || first == "apiVersion" { // for GitHub, GitLab and Kubernetes
 				continue
 			}
 			var out strings.Builder

@@ -55,7 +55,7 @@ func TestMistakes(t *testing.T) {
 		"unknown field":         {good + "prot: 80\n", `kv.yaml:6:1: unknown field "prot" (did you mean "port"?)`},
 		"twice":                 {good + "port: 80\n", "kv.yaml:6:1: port: the field is given twice"},
 		"no port":               {strings.Replace(good, "port: 8080", "", 1), "the field port is missing"},
-		"nowhere":               {strings.Replace(good, "image: debian:bookworm-slim", "", 1), "want one of image, build, compose and endpoints"},
+		"nowhere":               {strings.Replace(good, "image: debian:bookworm-slim", "", 1), "want one of image, build, compose, pods and endpoints"},
 		"no workload":           {"image: x\nport: 80\n", "nothing tells how to use the system"},
 		"verb missing":          {strings.Replace(good, "  write: PUT /kv/{key} {\"value\":{value}}\n", "", 1), "kv.yaml:4:3: register: the request for write is missing"},
 		"unknown verb":          {good + "  delete: DELETE /kv\n", `register: unknown field "delete"; there are: cas, read, write`},
