@@ -333,7 +333,8 @@ func (c *clients) askLeader(ctx context.Context, node string) (bool, error) {
 		return false, nil
 	}
 	name := string(bytes.Trim(answer, `"`))
-	return err == nil && (c.s.leader.want != nil || name == node || strings.Contains(name, node+":")), err
+	named := name == node || strings.Contains(name, node+":") || c.s.pods != "" && strings.Contains(name, node+".")
+	return err == nil && (c.s.leader.want != nil || named), err
 }
 
 func (c *clients) stop() {
