@@ -1,44 +1,16 @@
-// Package wgl decides linearizability by a search. The package can handle every
-// object that has a sequential specification (spec.Model). Because the search
-// can be slow, it is used only if no special decider accepts the object or the
-// history.
-//
-// The search builds a linearization step by step. The search begins with the
-// initial state of the object. In each step it takes one of the remaining
-// operations. This operation must have been called before the first remaining
-// operation returned, and its answer must be right in the current state. If
-// there is no such operation, the search undoes the last step and tries another
-// operation instead.
-//
-// A configuration is the set of operations taken so far, together with the
-// current state. Different steps can lead to the same configuration. So the
-// search stores all visited configurations in a memo, and continues only once
-// from each configuration.
-//
-// This is the search of Wing and Gong, "Testing and Verifying Concurrent
-// Objects", 1993, with the memo of Lowe, "Testing for Linearizability", 2017,
-// section 4. The search of this package differs from these papers in four
-// points:
-//
-//   - A pure operation (spec.Model.Pure) does not change the state. So the
-//     search takes a pure operation as soon as its answer is right. The search
-//     never tries another place for this operation, because no later place is
-//     better.
-//   - The memo compares states exactly, but stores only a hash of the set of
-//     operations. This hash has 128 bits, and each step updates it (Zobrist
-//     1970).
-//   - The search first tries the operation that returned first. If several
-//     remaining operations have the same argument and the same answer, it tries
-//     only one of them.
-//   - The search tries crashed operations last, and only at places where their
-//     effect can matter, see search.isRedundant.
+// Package wgl decides linearizability for every object that has a sequential
+// specification (spec.Model). It hands the object to the search behind package
+// linearize, which goes back to Wing, Gong and Lowe. Because the search can be
+// slow, it is used only if no special decider accepts the object or the history.
 package wgl
 
 import (
-	"slices"
-	"sort"
+	"fmt"
+	"math"
+	"reflect"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
+	"github.com/capstan-dev/capstan/internal/search"
 )
 
 // Decide decides whether the operations are linearizable. The operations can be
@@ -51,8 +23,7 @@ import (
 //   - Legal: Order is set, and Assumed holds the answers of the crashed
 //     operations in it.
 //   - Illegal: Frontier is set, and there are no conflicts. To find a conflict,
-//     the caller must shrink the history. search.findFrontier explains where to cut
-//     it.
+//     the caller must shrink the history. findFrontier explains where to cut it.
 //   - Undecided: Why names the budget that ran out. The bytes of the budget are
 //     computed, not measured, so the same operations and budget always give the
 //     same result. The computed bytes include the memory to which states refer
@@ -77,115 +48,87 @@ type Prefer func(op, due int32) int64
 // outcome. If prefer is nil, the search tries the operations in the order in
 // which they returned.
 func DecideWithPreference[S, In, Out any](m spec.Model[S, In, Out], ops []spec.Op[In, Out], b spec.Budget, prefer Prefer) spec.Finding[Out] {
+	p := search.Problem[S]{
+		Ops: make([]search.Op, len(ops)), Init: func() []S { return []S{m.Init} }, Equal: m.Equal, Hash: m.Hash,
+		Trusted: true, Prefer: prefer, Budget: search.Budget{Stop: b.Stop, Bytes: b.Bytes, Steps: b.Steps},
+	}
 	for i := range ops {
-		if !ops[i].Crashed && ops[i].Return < ops[i].Call {
+		o := &ops[i]
+		if !o.Crashed && o.Return < o.Call {
 			return spec.Finding[Out]{Outcome: spec.Inapplicable, Why: "an operation returned before it was called"}
 		}
+		p.Ops[i] = search.Op{Call: o.Call, Return: o.Return, Crashed: o.Crashed, Reads: !o.Crashed && m.Pure(o.In, o.Out)}
 	}
-	s := newSearch(m, ops, b)
-	s.prefer = prefer
-	s.takePure()
-	if s.runSearch() {
-		order, assumed := s.foundOrder()
-		return spec.Finding[Out]{Outcome: spec.Legal, Order: order, Assumed: assumed}
+	p.Step = func(to []S, from S, op int32) []S {
+		o := &ops[op]
+		if !o.Crashed {
+			if next, ok := m.Step(from, o.In, o.Out); ok {
+				return append(to, next)
+			}
+			return to
+		}
+		for _, out := range m.Outs(from, o.In) {
+			if next, ok := m.Step(from, o.In, out); ok {
+				to = append(to, next)
+			}
+		}
+		return to
 	}
-	if s.why != "" {
-		return spec.Finding[Out]{Outcome: spec.Undecided, Why: s.why}
+	p.Twins, p.Class = twins(ops)
+	s := search.New(p)
+	switch s.Run(0) {
+	case search.Legal:
+		return legal(m, ops, s)
+	case search.Illegal:
+		return spec.Finding[Out]{Outcome: spec.Illegal, Frontier: findFrontier(p.Ops, ops[s.Stuck()].Return)}
+	case search.OutOfBytes:
+		return spec.Finding[Out]{Why: spec.OutOfMemory}
+	case search.OutOfSteps:
+		return spec.Finding[Out]{Why: spec.OutOfSteps}
 	}
-	return spec.Finding[Out]{Outcome: spec.Illegal, Frontier: s.findFrontier()}
+	return spec.Finding[Out]{Why: spec.OutOfTime}
 }
 
-// newSearch numbers the operations: first the completed ones, then the crashed
-// ones, both sorted by call time.
-func newSearch[S, In, Out any](m spec.Model[S, In, Out], ops []spec.Op[In, Out], b spec.Budget) *search[S, In, Out] {
-	s := &search[S, In, Out]{m: m, ops: ops, budget: b, state: m.Init, memo: memo[S]{equal: m.Equal}}
-	s.numberOps()
-	n, crashed := int(s.n), len(ops)-int(s.n)
-	s.calls, s.returns, s.crashed = newList(n), newList(n), newList(crashed)
-	s.byRank, s.rank = make([]int32, n), make([]int32, n)
-	s.window, s.pure = make([]int32, n), make([]bool, n)
-	for i := range s.n {
-		s.byRank[i] = i
-		o := s.opAt(i)
-		s.pure[i] = m.Pure(o.In, o.Out)
+// twins returns the functions by which the search recognizes operations with
+// the same argument and the same answer.
+func twins[In, Out any](ops []spec.Op[In, Out]) (same func(a, b int32) bool, class func(int32) any) {
+	if !reflect.TypeFor[In]().Comparable() {
+		return func(a, b int32) bool { return ops[a].Crashed && reflect.DeepEqual(ops[a].In, ops[b].In) },
+			func(op int32) any { return fmt.Sprintf("%#v", ops[op].In) }
 	}
-	slices.SortFunc(s.byRank, func(a, b int32) int {
-		if x, y := s.opAt(a).Return, s.opAt(b).Return; x != y {
-			if x < y {
-				return -1
-			}
-			return 1
-		}
-		return int(a - b)
-	})
-	end := int32(0)
-	for rank, i := range s.byRank {
-		s.rank[i] = int32(rank)
-		for end < s.n && s.opAt(end).Call <= s.opAt(i).Return {
-			end++
-		}
-		s.window[rank] = end
+	answers := reflect.TypeFor[Out]().Comparable()
+	same = func(a, b int32) bool {
+		x, y := &ops[a], &ops[b]
+		return any(x.In) == any(y.In) && (x.Crashed || answers && any(x.Out) == any(y.Out))
 	}
-	s.kind = findTwins(s)
-	s.class, s.turn, s.used = crashedTwins(s)
-	s.trail = make([]int32, 0, len(ops))
-	s.fixed = int64(n)*41 + int64(crashed)*16
-	s.sized, _ = any(m.Init).(sized)
-	return s
+	return same, func(op int32) any { return ops[op].In }
 }
 
-// numberOps fills in s.at and s.n.
-func (s *search[S, In, Out]) numberOps() {
-	s.at = make([]int32, 0, len(s.ops))
-	for i := range s.ops {
-		if !s.ops[i].Crashed {
-			s.at = append(s.at, int32(i))
-		}
-	}
-	s.n = int32(len(s.at))
-	for i := range s.ops {
-		if s.ops[i].Crashed {
-			s.at = append(s.at, int32(i))
-		}
-	}
-	for _, part := range [][]int32{s.at[:s.n], s.at[s.n:]} {
-		byCall := func(a, b int32) int {
-			switch x, y := s.ops[a].Call, s.ops[b].Call; {
-			case x < y:
-				return -1
-			case x > y:
-				return 1
+// legal returns the linearization that the search found, with the answers that
+// its crashed operations must have had.
+func legal[S, In, Out any](m spec.Model[S, In, Out], ops []spec.Op[In, Out], s *search.Search[S]) spec.Finding[Out] {
+	f := spec.Finding[Out]{Outcome: spec.Legal, Order: make([]int32, 0, len(ops))}
+	before := m.Init
+	for op, after := range s.Path() {
+		if o := &ops[op]; o.Crashed {
+			if f.Assumed == nil {
+				f.Assumed = map[int32]Out{}
 			}
-			return int(a - b)
-		}
-		if !slices.IsSortedFunc(part, byCall) {
-			slices.SortFunc(part, byCall)
-		}
-	}
-}
-
-// foundOrder returns the order that the search found. The order consists of
-// positions in the caller's ops.
-func (s *search[S, In, Out]) foundOrder() ([]int32, map[int32]Out) {
-	var assumed map[int32]Out
-	for _, f := range s.frames {
-		if i := s.trail[f.trail]; i >= s.n {
-			if assumed == nil {
-				assumed = map[int32]Out{}
+			for _, out := range m.Outs(before, o.In) {
+				if next, ok := m.Step(before, o.In, out); ok && m.Equal(next, after) {
+					f.Assumed[op] = out
+					break
+				}
 			}
-			assumed[s.at[i]] = s.m.Outs(f.state, s.opAt(i).In)[f.out]
 		}
+		f.Order, before = append(f.Order, op), after
 	}
-	order := s.trail
-	for k, i := range order {
-		order[k] = s.at[i]
-	}
-	return order, assumed
+	return f
 }
 
 // findFrontier returns spec.Finding.Frontier for an illegal history.
 //
-// Let D be the latest return that the search reached but could not pass. The
+// D is the latest return that the search reached but could not pass. The
 // operations that returned before D have a linearization. The operations that
 // were called up to the time D have no linearization. Suppose that only the
 // beginning of the history is checked. A beginning that ends at D or earlier
@@ -199,12 +142,12 @@ func (s *search[S, In, Out]) foundOrder() ([]int32, map[int32]Out) {
 // could have had another answer: a failed compare-and-set, which could have
 // succeeded, and operations that change the state in a way that depends on
 // their answer.
-func (s *search[S, In, Out]) findFrontier() int64 {
-	until := s.opAt(s.byRank[s.deepest]).Return
-	last := s.opAt(s.window[s.deepest] - 1).Call
-	k := sort.Search(len(s.ops)-int(s.n), func(k int) bool { return s.opAt(s.n+int32(k)).Call > until })
-	if k > 0 {
-		last = max(last, s.opAt(s.n+int32(k)-1).Call)
+func findFrontier(ops []search.Op, d int64) int64 {
+	last := int64(math.MinInt64)
+	for _, o := range ops {
+		if o.Call <= d {
+			last = max(last, o.Call)
+		}
 	}
 	return last
 }

@@ -1,4 +1,4 @@
-package wgl
+package search
 
 import "unsafe"
 
@@ -27,10 +27,11 @@ func mixHash(x uint64) uint64 {
 // large slice would need up to three times its memory whenever it grows.
 const chunk = 1 << 12
 
-// memo is the set of visited configurations. The field `equal` must be set
-// before the memo is used.
+// memo is the set of configurations from which no linearization goes on. The
+// field `equal` must be set before the memo is used.
 type memo[S any] struct {
 	equal  func(a, b S) bool
+	covers func(entry uint32) bool // if set, an entry counts only if it is true
 	chunks [][]visited[S]
 	n      uint32
 	table  []uint32 // open addressing: 1 + the configuration's number, or 0 if free
@@ -45,18 +46,27 @@ type visited[S any] struct {
 
 func (m *memo[S]) configuration(i uint32) *visited[S] { return &m.chunks[i/chunk][i%chunk] }
 
-// add returns false if the memo already has this configuration.
-func (m *memo[S]) add(k key, hash uint64, s S) bool {
+// has must not be called before the first add.
+func (m *memo[S]) has(k key, hash uint64, s S) bool {
+	k.lo ^= mixHash(hash)
+	mask := uint32(len(m.table) - 1)
+	for at := uint32(k.lo) & mask; m.table[at] != 0; at = (at + 1) & mask {
+		if v := m.configuration(m.table[at] - 1); v.key == k && (m.covers == nil || m.covers(m.table[at]-1)) && m.equal(v.state, s) {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *memo[S]) add(k key, hash uint64, s S) {
 	if m.n >= uint32(len(m.table)/4*3) {
 		m.grow()
 	}
 	k.lo ^= mixHash(hash)
 	mask := uint32(len(m.table) - 1)
 	at := uint32(k.lo) & mask
-	for ; m.table[at] != 0; at = (at + 1) & mask {
-		if v := m.configuration(m.table[at] - 1); v.key == k && m.equal(v.state, s) {
-			return false
-		}
+	for m.table[at] != 0 {
+		at = (at + 1) & mask
 	}
 	switch {
 	case m.n == 0:
@@ -68,7 +78,6 @@ func (m *memo[S]) add(k key, hash uint64, s S) bool {
 	*last = append(*last, visited[S]{k, s})
 	m.n++
 	m.table[at] = m.n
-	return true
 }
 
 func (m *memo[S]) grow() {

@@ -1,4 +1,4 @@
-package wgl
+package search
 
 // list is a doubly linked list of numbers below n, in ascending order. At
 // first, it contains all of these numbers. If several numbers are removed, they
