@@ -23,6 +23,7 @@ import (
 	"github.com/capstan-dev/capstan/harness/catalog"
 	"github.com/capstan-dev/capstan/harness/recorded"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/etcdreport"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 )
@@ -41,7 +42,7 @@ Independent keys are checked separately.
 
 A file has one record for each event, or one for each call with its start and end;
 'capstan schema history' has the fields. The file may be packed with gzip. "-" stands
-for standard input.
+for standard input. A folder is a run directory, or a report of etcd's robustness tests.
 
 Without --model, capstan checks a run directory as its workload requires. For any
 other history, it derives the model from the operations.`,
@@ -55,6 +56,9 @@ other history, it derives the model from the operations.`,
 			}
 			if err := f.parse(&o); err != nil {
 				return usage("%w", err)
+			}
+			if err := checkEtcdFlags(cmd.LocalFlags(), args); err != nil {
+				return err
 			}
 			if report != "" {
 				if err := canReport(args, report); err != nil {
@@ -226,6 +230,10 @@ func (a *app) checkFile(path string, o recorded.Options, report string) (res rep
 		run, err := catalog.All().Judge(a.stop, dir, harness.Limits{Timeout: o.Timeout, Memory: o.Memory, Step: p.Step})
 		run.Results.File = path
 		return run.Results, false, err
+	}
+	if etcdreport.Is(path) {
+		res, err = etcdreport.Check(a.stop, path, o.Timeout, o.Memory)
+		return res, false, err
 	}
 	f, err := history.OpenFile(path)
 	if err != nil {

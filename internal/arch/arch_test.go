@@ -25,6 +25,9 @@ const module = "github.com/capstan-dev/capstan"
 // contain it.
 var layers = [][]string{
 	{"history", "internal/chance", "internal/jsonvalue", "internal/number", "internal/suggest", "internal/testneeds", "reports/internal/junit"},
+	{"internal/search"},
+	{"linearize/internal"},
+	{"linearize"},
 	{"checker/phase", "checker/operations", "checker/isolation", "internal/testbrowser"},
 	{"checker/internal/linear/spec", "checker/internal/linear/ranks"},
 	{"checker/internal/linear"}, // the deciders
@@ -47,7 +50,7 @@ var layers = [][]string{
 	{"targets/sim", "targets/postgres", "targets/mysql", "targets/cassandra", "targets/redis", "targets/dynamodb", "targets/spanner", "targets/riak", "targets/etcd"},
 	{"targets/own"}, // speaks the protocols of others
 	{"reports"},
-	{"harness"},
+	{"harness", "internal/etcdreport"},
 	{"harness/shrink"}, // repeats runs
 	{"harness/hunt"},
 	{"harness/catalog/parts"},
@@ -59,7 +62,7 @@ var layers = [][]string{
 }
 
 // fences lists external packages that only one folder may import, with the
-// reasons.
+// reasons. Several folders are separated by spaces.
 var fences = map[string]struct{ folder, why string }{
 	"github.com/docker/docker":                 {"cluster/docker", "the client library must be replaceable in one folder"},
 	"github.com/hanwen/go-fuse":                {"cluster/internal/agent/fusefs", "only one package is a file system"},
@@ -72,7 +75,7 @@ var fences = map[string]struct{ folder, why string }{
 	"github.com/aws/aws-sdk-go-v2":             {"targets/dynamodb", "a driver belongs to its target"},
 	"github.com/apache/cassandra-gocql-driver": {"targets/cassandra", "a driver belongs to its target"},
 	"cloud.google.com/go/spanner":              {"targets/spanner", "a driver belongs to its target"},
-	"github.com/anishathalye/porcupine":        {"checker/internal/linear", "one package owns the search"},
+	"github.com/anishathalye/porcupine":        {"checker/internal/linear linearize/porcupine", "it only gives second opinions, and draws for its own users"},
 	"github.com/chromedp/chromedp":             {"internal/testbrowser", "one package opens the browser for tests"},
 	"gopkg.in/yaml.v3":                         {"plan", "the YAML library must be replaceable in one folder"},
 }
@@ -164,7 +167,7 @@ func TestLayers(t *testing.T) {
 func checkFence(t *testing.T, from, imp string) {
 	t.Helper()
 	for outside, f := range fences {
-		if strings.HasPrefix(imp, outside) && !inside(from, f.folder) {
+		if strings.HasPrefix(imp, outside) && !slices.ContainsFunc(strings.Fields(f.folder), func(dir string) bool { return inside(from, dir) }) {
 			t.Errorf("%s imports %s; only %s may: %s", from, imp, f.folder, f.why)
 		}
 	}

@@ -61,11 +61,10 @@ func (s *Search[S]) followsCrashed() bool { return len(s.trail) > 0 && s.trail[l
 //
 // So the search takes a crashed operation only if a completed operation
 // directly after it needs the effect of the crashed operation. Several crashed
-// operations can come in a row. If a read needs the effect, the read
-// is the last operation taken, so isRedundant returns false. The
-// second reason does not apply if o crashed. If both operations crashed, the
-// search might skip each of the two orders because it expects to try the other
-// one.
+// operations can come in a row. If a read needs the effect, the read is the
+// last operation taken, so isRedundant returns false. The second reason does not
+// apply if o crashed. If both operations crashed, the search might skip each of
+// the two orders because it expects to try the other one.
 //
 // The memo skips configurations too. But if there is a linearization, the
 // search still finds one. To prove this, suppose that the search fails,

@@ -8,7 +8,8 @@ type list struct {
 }
 
 func newList(n int) list {
-	l := list{make([]int32, n+1), make([]int32, n+1)}
+	both := make([]int32, 2*(n+1))
+	l := list{both[:n+1], both[n+1:]}
 	for i := range n + 1 {
 		l.next[i], l.prev[i] = int32(i+1), int32(i-1)
 	}

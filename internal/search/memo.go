@@ -34,7 +34,13 @@ type memo[S any] struct {
 	covers func(entry uint32) bool // if set, an entry counts only if it is true
 	chunks [][]visited[S]
 	n      uint32
-	table  []uint32 // open addressing: 1 + the configuration's number, or 0 if free
+	table  []slot // open addressing
+}
+
+// slot has a part of the key, so that most lookups need no configuration.
+type slot struct {
+	tag   uint32
+	entry uint32 // 1 + the configuration's number, or 0 if the slot is free
 }
 
 // visited is a configuration in the memo. The key of a configuration combines
@@ -50,8 +56,12 @@ func (m *memo[S]) configuration(i uint32) *visited[S] { return &m.chunks[i/chunk
 func (m *memo[S]) has(k key, hash uint64, s S) bool {
 	k.lo ^= mixHash(hash)
 	mask := uint32(len(m.table) - 1)
-	for at := uint32(k.lo) & mask; m.table[at] != 0; at = (at + 1) & mask {
-		if v := m.configuration(m.table[at] - 1); v.key == k && (m.covers == nil || m.covers(m.table[at]-1)) && m.equal(v.state, s) {
+	for at := uint32(k.lo) & mask; m.table[at].entry != 0; at = (at + 1) & mask {
+		if m.table[at].tag != uint32(k.lo) {
+			continue
+		}
+		i := m.table[at].entry - 1
+		if v := m.configuration(i); v.key == k && (m.covers == nil || m.covers(i)) && m.equal(v.state, s) {
 			return true
 		}
 	}
@@ -63,11 +73,6 @@ func (m *memo[S]) add(k key, hash uint64, s S) {
 		m.grow()
 	}
 	k.lo ^= mixHash(hash)
-	mask := uint32(len(m.table) - 1)
-	at := uint32(k.lo) & mask
-	for m.table[at] != 0 {
-		at = (at + 1) & mask
-	}
 	switch {
 	case m.n == 0:
 		m.chunks = append(m.chunks, nil)
@@ -77,23 +82,30 @@ func (m *memo[S]) add(k key, hash uint64, s S) {
 	last := &m.chunks[len(m.chunks)-1]
 	*last = append(*last, visited[S]{k, s})
 	m.n++
-	m.table[at] = m.n
+	m.place(slot{uint32(k.lo), m.n})
+}
+
+func (m *memo[S]) place(s slot) {
+	mask := uint32(len(m.table) - 1)
+	at := s.tag & mask
+	for m.table[at].entry != 0 {
+		at = (at + 1) & mask
+	}
+	m.table[at] = s
 }
 
 func (m *memo[S]) grow() {
-	m.table = make([]uint32, max(16, 2*len(m.table)))
-	mask := uint32(len(m.table) - 1)
-	for i := range m.n {
-		at := uint32(m.configuration(i).key.lo) & mask
-		for m.table[at] != 0 {
-			at = (at + 1) & mask
+	old := m.table
+	m.table = make([]slot, max(16, 2*len(old)))
+	for _, s := range old {
+		if s.entry != 0 {
+			m.place(s)
 		}
-		m.table[at] = i + 1
 	}
 }
 
 // countBytes returns the memory that the memo uses, without the memory to which
 // the states refer.
 func (m *memo[S]) countBytes() int64 {
-	return int64(m.n)*int64(unsafe.Sizeof(visited[S]{})) + 4*int64(len(m.table))
+	return int64(m.n)*int64(unsafe.Sizeof(visited[S]{})) + 8*int64(len(m.table))
 }

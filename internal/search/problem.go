@@ -108,18 +108,16 @@ func New[S any](p Problem[S]) *Search[S] {
 	s.numberOps()
 	n, crashed := int(s.n), len(p.Ops)-int(s.n)
 	s.calls, s.returns, s.crashed = newList(n), newList(n), newList(crashed)
-	s.byRank, s.rank = make([]int32, n), make([]int32, n)
-	s.window, s.reads = make([]int32, n), make([]bool, len(p.Ops))
+	numbers := make([]int32, 3*n+len(p.Ops))
+	s.byRank, s.rank, s.window, s.trail = numbers[:n], numbers[n:2*n], numbers[2*n:3*n], numbers[3*n:3*n]
+	s.reads = make([]bool, len(p.Ops))
+	moves := 1 + len(p.Ops)
 	for i := range s.n {
-		s.byRank[i] = i
-		s.reads[i] = s.op(i).Reads && !s.op(i).Optional
-	}
-	slices.SortFunc(s.byRank, func(a, b int32) int {
-		if x, y := s.op(a).Return, s.op(b).Return; x != y {
-			return cmp.Compare(x, y)
+		if s.reads[i] = s.op(i).Reads && !s.op(i).Optional; s.reads[i] && !p.Guided {
+			moves--
 		}
-		return int(a - b)
-	})
+	}
+	s.sortByReturn()
 	end := int32(0)
 	for rank, i := range s.byRank {
 		s.rank[i] = int32(rank)
@@ -130,7 +128,9 @@ func New[S any](p Problem[S]) *Search[S] {
 	}
 	s.findTwins()
 	s.findCrashedTwins()
-	s.trail = make([]int32, 0, len(p.Ops))
+	if s.frames = make([]frame[S], 0, max(moves, min(len(p.Ops)+1, 32))); !p.Trusted {
+		s.spans = make([]span, 0, len(p.Ops))
+	}
 	s.fixed = int64(n)*41 + int64(crashed)*16
 	_, s.sized = any(*new(S)).(sized)
 	if crashed > 0 && !p.Trusted {
@@ -162,6 +162,22 @@ func (s *Search[S]) numberOps() {
 		if !slices.IsSortedFunc(part, byCall) {
 			slices.SortFunc(part, byCall)
 		}
+	}
+}
+
+// sortByReturn fills in s.byRank. Returns mostly have nearly the order of the
+// calls, so it tries an insertion sort first.
+func (s *Search[S]) sortByReturn() {
+	left := 32 * int(s.n)
+	for i := range s.n {
+		k, ret := i, s.op(i).Return
+		for ; left > 0 && k > 0 && s.op(s.byRank[k-1]).Return > ret; k, left = k-1, left-1 {
+			s.byRank[k] = s.byRank[k-1]
+		}
+		s.byRank[k] = i
+	}
+	if left == 0 {
+		slices.SortFunc(s.byRank, func(a, b int32) int { return cmp.Or(cmp.Compare(s.op(a).Return, s.op(b).Return), int(a-b)) })
 	}
 }
 

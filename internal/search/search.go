@@ -74,7 +74,7 @@ func (s *Search[S]) top() *frame[S] { return &s.frames[len(s.frames)-1] }
 // With a limit, it also pauses after each crashed operation, because each of them
 // can double the cost of the next step.
 func (s *Search[S]) Run(steps int64) Outcome {
-	if s.frames == nil && s.outcome == Paused {
+	if len(s.frames) == 0 && s.outcome == Paused {
 		s.spare = append(s.spare, s.p.Init()...)
 		slices.Reverse(s.spare)
 		if !s.take(none, 0, false) {
@@ -146,6 +146,16 @@ func (s *Search[S]) nextCandidate(first int32) int32 {
 	}
 	best, at := none, s.n
 	end, reads := s.window[first], s.top().narrowing
+	// The returns are in order, and the next one is mostly in the window.
+	r := first
+	if s.last != none {
+		r = s.returns.next[after]
+	}
+	for n := 0; n < 4 && r < s.n; n, r = n+1, s.returns.next[r] {
+		if i := s.byRank[r]; i < end && (reads || !s.reads[i]) && !s.hasEarlierTwin(i, end) {
+			return i
+		}
+	}
 	for i := s.calls.first(); i < end; i = s.calls.next[i] {
 		if r := s.rank[i]; r > after && r < at && (reads || !s.reads[i]) && !s.hasEarlierTwin(i, end) {
 			best, at = i, r
@@ -196,6 +206,9 @@ func (s *Search[S]) try(i, first int32) bool {
 	optional := i >= s.n || s.op(i).Optional
 	if len(s.spare) == base && !optional {
 		return false
+	}
+	if len(s.spare) == base+1 && !optional && !s.reads[i] && !s.followsCrashed() {
+		return s.take(i, int32(base), false)
 	}
 	read := s.reads[i] && !s.changes(s.spare[base:])
 	if s.reads[i] && !read && !s.nearCrashed() {
@@ -269,6 +282,7 @@ func (s *Search[S]) retreat() {
 	}
 	if s.trails != nil {
 		s.noteTrail()
+		s.noteEntry()
 	}
 	f := s.top()
 	if f.again {

@@ -1,6 +1,10 @@
 package search
 
-import "slices"
+import (
+	"iter"
+	"math"
+	"slices"
+)
 
 // link is the end of a trail. Trails share their beginnings.
 type link struct {
@@ -28,6 +32,7 @@ type trails struct {
 	links    []*link // for a beginning of the current trail
 	below    []*link // for each of the links: the longest trail that continues it
 	longest  []*link // by operation: the longest trail that contains it
+	entries  []entry // as in the memo
 	furthest *link
 	reached  int32 // rank of the first return that `furthest` has not passed
 }
@@ -45,6 +50,34 @@ func (s *Search[S]) noteTrail() {
 	}
 	if first := s.returns.first(); first > t.reached || first == t.reached && end.len() > t.furthest.len() && !s.followsCrashed() {
 		t.furthest, t.reached = end, first
+	}
+}
+
+// entry says where in the history a configuration is.
+type entry struct {
+	first int32 // rank of the first remaining return
+	call  int64 // see span
+}
+
+func (s *Search[S]) noteEntry() {
+	e := entry{s.returns.first(), math.MinInt64}
+	if n := len(s.spans); n > 0 {
+		e.call = s.spans[n-1].call
+	}
+	s.trails.entries = append(s.trails.entries, e)
+}
+
+// StatesAfter returns all states that the object can have at the moment when the
+// first n operations of Passed have taken effect, and perhaps more. Some are
+// repeated. It needs Problem.Trails, and an illegal history.
+func (s *Search[S]) StatesAfter(n int) iter.Seq[S] {
+	return func(yield func(S) bool) {
+		until := s.op(s.byRank[n-1]).Return
+		for i, e := range s.trails.entries {
+			if int(e.first) >= n && e.call <= until && !yield(s.memo.configuration(uint32(i)).state) {
+				return
+			}
+		}
 	}
 }
 
