@@ -48,7 +48,11 @@ type Cluster struct {
 	// not involved, so a long time comes from the machine. The function is nil if
 	// there is no such program.
 	EchoTime func() time.Duration
-	Why      map[string]string
+	// Prepare starts the program that shifts clocks, suspends processes and sets
+	// limits. Otherwise the first such fault must wait for it. The function is nil
+	// if there is no such program.
+	Prepare func(context.Context) error
+	Why     map[string]string
 }
 
 // Incident is something that happened to the server of a node, and that capstan

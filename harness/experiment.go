@@ -441,6 +441,9 @@ func preflight(ctx context.Context, s Experiment, sys targets.System) error {
 			return withCause(BadPlan, fmt.Errorf("fault %s waits for %s, and %s does not say which node is primary", step.Fault.Name(), step.On, s.Plan.Target))
 		}
 	}
+	if cl.Prepare != nil && slices.ContainsFunc(s.Schedule, needsPreparing) {
+		_ = cl.Prepare(ctx) // the fault tries again, and reports the error as its own
+	}
 	if cl.Net == nil {
 		return nil
 	}
@@ -454,6 +457,10 @@ func preflight(ctx context.Context, s Experiment, sys targets.System) error {
 		}
 	}
 	return nil
+}
+
+func needsPreparing(step nemesis.Step) bool {
+	return slices.ContainsFunc(append(targets.ClockFaults(), "suspend", "cpu", "memory"), func(kind string) bool { return strings.Contains(step.Fault.Name(), kind) })
 }
 
 // bootError adds the cause to an error that occurred while the cluster started.

@@ -46,6 +46,32 @@ func TestWhatPreventsARun(t *testing.T) {
 	}
 }
 
+// slowClocks is a system whose clocks need a program that starts slowly.
+type slowClocks struct {
+	probed
+	cluster.Clocks
+	prepared *bool
+}
+
+func (s slowClocks) Cluster() *cluster.Cluster {
+	c := s.probed.Cluster()
+	c.Clocks, c.Prepare = s, func(context.Context) error { *s.prepared = true; return nil }
+	return c
+}
+
+func TestFaultsDoNotWaitForTheirProgram(t *testing.T) {
+	for fault, want := range map[string]bool{"isolate:n1 1s @1s": false, "isolate:n1 + clock 1s @1s": true} {
+		step, err := nemesis.ParseStep([]nemesis.Kind{nemesis.Clock(), nemesis.Isolate()}, fault)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sys := slowClocks{prepared: new(bool)}
+		if err := preflight(t.Context(), Experiment{Schedule: nemesis.Schedule{step}}, sys); err != nil || *sys.prepared != want {
+			t.Errorf("%s: prepared: %t, %v", fault, *sys.prepared, err)
+		}
+	}
+}
+
 func TestClusterThatCannotBeReused(t *testing.T) {
 	var u Reuse
 	if u.keepCluster(t.Context(), Experiment{}, probed{}); u.hasCluster() {

@@ -371,6 +371,10 @@ func (c *Cluster) Cluster() *cluster.Cluster {
 	v := &cluster.Cluster{
 		Net: c.Net, Procs: c.Procs, Clocks: c.Clocks, Disks: c.Disks, Limits: c.Limits,
 		Incidents: c.watchServers, EchoTime: c.leases.EchoTime, Why: map[string]string{},
+		Prepare: func(ctx context.Context) error {
+			_, err := c.host.ensureRunning(ctx)
+			return err
+		},
 	}
 	if err := c.Clocks.checkSupport(); err != nil {
 		v.Clocks, v.Why["Clocks"] = nil, err.Error()
