@@ -31,6 +31,11 @@ type Cluster struct {
 	Disks   Disks
 	Limits  Resources
 	Members *Members
+	// Pods is only set if Kubernetes restarts the servers.
+	Pods Pods
+	// Machines returns the machine on which each node runs now. The function is nil
+	// if all nodes share one machine.
+	Machines func() map[string]string
 	// Primaries asks the system which nodes believe that they are primary.
 	// There may be several primaries or none. The function is nil if the system
 	// has no primary.
@@ -43,7 +48,11 @@ type Cluster struct {
 	// not involved, so a long time comes from the machine. The function is nil if
 	// there is no such program.
 	EchoTime func() time.Duration
-	Why      map[string]string
+	// Prepare starts the program that shifts clocks, suspends processes and sets
+	// limits. Otherwise the first such fault must wait for it. The function is nil
+	// if there is no such program.
+	Prepare func(context.Context) error
+	Why     map[string]string
 }
 
 // Incident is something that happened to the server of a node, and that capstan
