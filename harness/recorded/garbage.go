@@ -19,8 +19,9 @@ func tuneGarbageCollector(f *history.File) (reset func()) {
 		percent = 25
 	}
 	before := debug.SetGCPercent(percent)
-	if before != usual { // the user has chosen it
+	if before != usual { // the user has chosen it, or another check that is running
 		debug.SetGCPercent(before)
+		return func() {}
 	}
 	unlimit := func() {}
 	if percent < usual {
@@ -36,8 +37,9 @@ func tuneGarbageCollector(f *history.File) (reset func()) {
 // limit, unless it is 0 or there is a lower one. The returned function restores the old limit.
 func limitHeap(bytes int64) (reset func()) {
 	before := debug.SetMemoryLimit(-1)
-	if bytes > 0 {
-		debug.SetMemoryLimit(min(before, bytes/10*9))
+	if bytes <= 0 || bytes/10*9 >= before {
+		return func() {}
 	}
+	debug.SetMemoryLimit(bytes / 10 * 9)
 	return func() { debug.SetMemoryLimit(before) }
 }
