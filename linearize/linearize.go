@@ -79,7 +79,8 @@ type Model[State, In, Out any] struct {
 	// ReadOnly is a hint that an operation changes no state.
 	ReadOnly func(in In, out Out) bool
 	// Order is a hint that operations with lower numbers come first. A read may
-	// have the number of the write that it saw.
+	// have the number of the write that it saw. Neither hint is asked about
+	// operations without an answer.
 	Order func(in In, out Out) int64
 }
 

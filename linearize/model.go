@@ -53,7 +53,7 @@ func (m Model[State, In, Out]) part(history []Op[In, Out], at []int) judge.Part[
 		p.Class = func(op int32) any { return history[at[op]].In }
 		p.Twins = func(a, b int32) bool {
 			x, y := &history[at[a]], &history[at[b]]
-			return any(x.In) == any(y.In) && any(x.Out) == any(y.Out)
+			return any(x.In) == any(y.In) && any(x.Out) == any(y.Out) && (x.Return == Never) == (y.Return == Never)
 		}
 	}
 	return p

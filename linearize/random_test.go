@@ -125,8 +125,9 @@ func (k kind) history(r *rand.Rand, n int) []op {
 	ops := make([]op, n)
 	var states [2]string
 	keys, length, lost := 1+r.IntN(4)/3, 1+r.Int64N(14), r.IntN(4)
+	values := 2 + r.IntN(2) // the fewer, the more operations are equal
 	for i := range ops {
-		c := call{byte(r.IntN(3)), byte(r.IntN(keys)), byte(r.IntN(3)), byte(r.IntN(3))}
+		c := call{byte(r.IntN(3)), byte(r.IntN(keys)), byte(r.IntN(values)), byte(r.IntN(2*values-3))}
 		all := k(states[c.key], c)
 		o := all[r.IntN(len(all))]
 		ops[i] = op{In: c, Out: o.out, Call: int64(2*i) - r.Int64N(length), Return: int64(2*i) + r.Int64N(length)}
@@ -251,7 +252,7 @@ func TestAgainstBruteForce(t *testing.T) {
 	n := testneeds.Count(t, "CAPSTAN_HISTORIES", 10_000) / len(kinds())
 	for name, k := range kinds() {
 		t.Run(name, func(t *testing.T) {
-			r, illegal := rand.New(rand.NewPCG(1, uint64(len(name)))), 0
+			r, illegal := rand.New(rand.NewPCG(uint64(n), uint64(len(name)))), 0
 			for range n {
 				ops, m, salt := k.history(r, 1+r.IntN(11)), k.model(), r.Uint64()
 				noise := func(c call) uint64 { return salt >> (c.verb*18 + c.a*6 + c.b*2) & 3 }
@@ -299,7 +300,9 @@ func TestLongWitnesses(t *testing.T) {
 			}
 		}
 		got, err := linearize.Check(t.Context(), k.model(), ops)
-		if err != nil || got.OK {
+		if err != nil {
+			t.Fatal(err)
+		} else if got.OK {
 			continue
 		}
 		illegal++
@@ -330,5 +333,21 @@ func TestLongWitnesses(t *testing.T) {
 	}
 	if illegal < n/2 {
 		t.Errorf("only %d of %d histories are illegal", illegal, n)
+	}
+}
+
+// TestLateAnswerIsNotLost has two equal resets. Only the one without an answer
+// can explain the read, although the other one lasts until the end too.
+func TestLateAnswerIsNotLost(t *testing.T) {
+	k, reset := kinds()["maximum"], call{verb: 1}
+	ops := []op{
+		{In: reset, Call: 0, Return: 20},
+		{In: reset, Call: 1, Return: linearize.Never},
+		{In: call{verb: 2, a: 2}, Call: 2, Return: 3},
+		{In: call{}, Out: "2", Call: 4, Return: 5},
+		{In: call{}, Out: "", Call: 10, Return: 11},
+	}
+	if got, err := linearize.Check(t.Context(), k.model(), ops); !got.OK || k.confirm(ops, got) != nil {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }

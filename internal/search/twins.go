@@ -1,5 +1,7 @@
 package search
 
+import "math"
+
 // maxCompared is the maximum number of earlier operations with which findTwins
 // compares each operation.
 const maxCompared = 64
@@ -48,13 +50,18 @@ func (s *Search[S]) findTwins() {
 }
 
 // hasEarlierTwin reports whether a remaining twin of operation i returned before
-// i. `end` is the end of the window.
+// i. `end` is the end of the window. The twin must not leave the reads of the trail
+// less room than i does, see doubtReads.
 func (s *Search[S]) hasEarlierTwin(i, end int32) bool {
 	if s.kind == nil || s.kind[i] == 0 {
 		return false
 	}
+	latest := int64(math.MaxInt64)
+	if n := len(s.spans); n > 0 {
+		latest = max(s.spans[n-1].call, s.op(i).Call)
+	}
 	for j := s.calls.first(); j < end; j = s.calls.next[j] {
-		if s.kind[j] == s.kind[i] && s.rank[j] < s.rank[i] {
+		if s.kind[j] == s.kind[i] && s.rank[j] < s.rank[i] && s.op(j).Call <= latest {
 			return true
 		}
 	}

@@ -24,7 +24,7 @@ import (
 
 var (
 	reports = flag.String("reports", "", "`FOLDER` with report folders of etcd's robustness tests")
-	open    = flag.Bool("open", false, "keep the unanswered puts that no watch saw")
+	raw     = flag.Bool("raw", false, "leave all unanswered puts open")
 	limit   = flag.Duration("limit", time.Minute, "time limit of one check")
 )
 
@@ -73,7 +73,7 @@ func load(t *testing.T, dir string) (ops []porcupine.Operation) {
 		if o.Output.Error != "" {
 			o.Return = math.MaxInt64
 		}
-		if put := firstPut(o.Input); o.Output.Error != "" && put != nil && revisions[*put] > 0 {
+		if put := firstPut(o.Input); !*raw && o.Output.Error != "" && put != nil && revisions[*put] > 0 {
 			o.Output = model.MaybeEtcdResponse{Persisted: true, PersistedRevision: revisions[*put]}
 			for _, later := range recorded {
 				if later.Output.Revision >= o.Output.PersistedRevision {
@@ -81,7 +81,7 @@ func load(t *testing.T, dir string) (ops []porcupine.Operation) {
 				}
 			}
 		}
-		if !*open && o.Output.Error != "" && firstPut(o.Input) != nil {
+		if !*raw && o.Output.Error != "" && firstPut(o.Input) != nil {
 			continue
 		}
 		ops = append(ops, porcupine.Operation{ClientId: o.ClientID, Input: o.Input, Output: o.Output, Call: o.Call, Return: o.Return})

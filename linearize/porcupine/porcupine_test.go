@@ -88,10 +88,10 @@ func wrapped() porcupine.Model {
 
 func randomHistory(r *rand.Rand) []porcupine.Operation {
 	ops, length := make([]porcupine.Operation, r.IntN(10)), 1+r.Int64N(20)
-	loss := 2 + r.IntN(4)
+	loss, values := 2+r.IntN(6), 2+r.IntN(2)
 	for i := range ops {
-		in, call := input{r.IntN(4), r.IntN(5) / 4, r.IntN(3), r.IntN(3)}, r.Int64N(30)
-		o := porcupine.Operation{ClientId: i, Input: in, Output: r.IntN([]int{3, 1, 1, 2}[in.verb]), Call: call, Return: call + r.Int64N(length)}
+		in, call := input{r.IntN(4), r.IntN(9) / 8, r.IntN(values), r.IntN(values)}, r.Int64N(30)
+		o := porcupine.Operation{ClientId: i, Input: in, Output: r.IntN([]int{values, 1, 1, 2}[in.verb]), Call: call, Return: call + r.Int64N(length)}
 		if r.IntN(loss) == 0 {
 			o.Output, o.Return = []any{lost, lost, unseen, o.Output}[r.IntN(4)], []int64{100, math.MaxInt64, math.MaxInt64, o.Return}[r.IntN(4)]
 		}
@@ -182,6 +182,16 @@ func TestSamePage(t *testing.T) {
 				t.Errorf("%s: the pages differ, %v: %v, want %v", name, err, ours.PartialLinearizations(), theirs.PartialLinearizations())
 			}
 		}
+	}
+}
+
+// TestWriteThatLooksLikeARead needs the write of the initial value between two equal
+// changes, and the one that returned later first.
+func TestWriteThatLooksLikeARead(t *testing.T) {
+	change := input{verb: 3, a: 0, b: 2}
+	ops := []porcupine.Operation{write(0, 0, 8), {Input: change, Output: 1, Call: 8, Return: 21}, {Input: change, Output: 1, Call: 16, Return: 17}}
+	if !porcupine.CheckOperations(plain(), ops) {
+		t.Error("not linearizable")
 	}
 }
 
