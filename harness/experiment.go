@@ -271,7 +271,11 @@ func (r *running) recordRun() (err error) {
 	if r.Topology.External {
 		verb, limits = "connecting to", "; somebody else runs it, so faults can only cut off its clients"
 	}
-	r.phase("%s %s with %s, seed %d%s", verb, r.Plan.Target, number.Of(r.Plan.Nodes, "node"), r.Plan.Seed, limits)
+	what := r.Plan.Target + " with " + number.Of(r.Plan.Nodes, "node")
+	if r.Topology.Pods {
+		verb, what = "attaching to", "the pods of "+r.Plan.Target
+	}
+	r.phase("%s %s, seed %d%s", verb, what, r.Plan.Seed, limits)
 	boot, cancel := context.WithTimeoutCause(r.Stop, r.Plan.BootTimeout, fmt.Errorf("the boot-timeout of %v is over", r.Plan.BootTimeout))
 	defer cancel()
 	sys, isNew, err := r.startCluster(boot)
@@ -437,6 +441,9 @@ func preflight(ctx context.Context, s Experiment, sys targets.System) error {
 			return withCause(BadPlan, fmt.Errorf("fault %s waits for %s, and %s does not say which node is primary", step.Fault.Name(), step.On, s.Plan.Target))
 		}
 	}
+	if cl.Prepare != nil && slices.ContainsFunc(s.Schedule, needsPreparing) {
+		_ = cl.Prepare(ctx) // the fault tries again, and reports the error as its own
+	}
 	if cl.Net == nil {
 		return nil
 	}
@@ -450,6 +457,10 @@ func preflight(ctx context.Context, s Experiment, sys targets.System) error {
 		}
 	}
 	return nil
+}
+
+func needsPreparing(step nemesis.Step) bool {
+	return slices.ContainsFunc(append(targets.ClockFaults(), "suspend", "cpu", "memory"), func(kind string) bool { return strings.Contains(step.Fault.Name(), kind) })
 }
 
 // bootError adds the cause to an error that occurred while the cluster started.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"runtime"
 )
 
 // Table lists the calls of the clients by independent key, in the order of
@@ -41,9 +42,9 @@ func NewTable(h *History) (*Table, error) {
 // pairUp fills in the fields invoke and complete, and returns the number of
 // each call's key. The calls are in the order of their invocations.
 func (t *Table) pairUp() (of []int32, err error) {
-	at := map[string]int32{} // key -> its number
-	open := map[int]int32{}  // process -> call
-	calls := len(t.h.Events)/2 + 1
+	at := map[string]int32{}  // key -> its number
+	var open byProcess[int32] // 1 + the number of the call
+	calls := len(t.h.Events)/2 + len(t.h.Events)/64
 	t.invoke, t.complete, of = make([]int32, 0, calls), make([]int32, 0, calls), make([]int32, 0, calls)
 	if !t.keyed {
 		t.Keys = []string{""}
@@ -53,12 +54,13 @@ func (t *Table) pairUp() (of []int32, err error) {
 		if e.Process == Nemesis {
 			continue
 		}
-		call, busy := open[e.Process]
+		current := open.of(e.Process)
+		call, busy := *current-1, *current > 0
 		switch {
 		case e.Kind == Invoke && busy:
 			return nil, &MalformedError{Event: *e, Msg: fmt.Sprintf("the process invokes again while its call of event %d is in flight", t.h.Events[t.invoke[call]].Index)}
 		case e.Kind == Invoke:
-			open[e.Process] = int32(len(t.invoke))
+			*current = int32(len(t.invoke)) + 1
 			t.invoke, t.complete = append(t.invoke, int32(i)), append(t.complete, -1)
 			of = append(of, t.keyNumber(e, at))
 		case !busy:
@@ -71,7 +73,7 @@ func (t *Table) pairUp() (of []int32, err error) {
 				return nil, &MalformedError{Event: *e, Msg: fmt.Sprintf("key: %.60s, but event %d invoked this operation on %.60s", key, t.h.Events[t.invoke[call]].Index, t.Keys[of[call]])}
 			}
 			t.complete[call] = int32(i)
-			delete(open, e.Process)
+			*current = 0
 		}
 	}
 	return of, nil
@@ -132,11 +134,30 @@ func (t *Table) Len(key int) int { return int(t.first[key+1] - t.first[key]) }
 // Pair returns the n-th call on a key.
 func (t *Table) Pair(key, n int) Pair {
 	at := int(t.first[key]) + n
+	if n%readAhead == 0 && len(t.Keys) > 1 {
+		t.touch(at, min(at+readAhead, int(t.first[key+1])))
+	}
 	p := Pair{Invoke: &t.h.Events[t.invoke[at]]}
 	if c := t.complete[at]; c >= 0 {
 		p.Complete = &t.h.Events[c]
 	}
 	return p
+}
+
+const readAhead = 64
+
+// touch loads some calls into the cache of the processor. The calls of a key are far apart,
+// and this loop waits for many of them at once. This halves the time of most checks.
+func (t *Table) touch(from, to int) {
+	sum := 0
+	for _, positions := range [][]int32{t.invoke[from:to], t.complete[from:to]} {
+		for _, at := range positions {
+			if e := &t.h.Events[max(at, 0)]; len(e.Value) > 0 {
+				sum += int(e.Time) + int(e.Kind) + int(e.Value[0])
+			}
+		}
+	}
+	runtime.KeepAlive(sum)
 }
 
 // Interval returns the positions of the invocation and the completion of the
@@ -164,5 +185,8 @@ func (t *Table) Value(key int, e *Event) json.RawMessage {
 	if !t.keyed {
 		return e.Value
 	}
-	return valueWithoutKey(e, json.RawMessage(t.Keys[key]))
+	if k, v, ok := SplitPair(e.Value); ok && string(k) == t.Keys[key] {
+		return v
+	}
+	return e.Value
 }

@@ -79,7 +79,7 @@ func TestPagesOnRealClusters(t *testing.T) {
 func runPages(t *testing.T, engine bool) {
 	for _, p := range readPages(t) {
 		commands := slices.DeleteFunc(p.commands(), func(c string) bool { return needsEngine.MatchString(c) != engine || needsOthers.MatchString(c) })
-		if len(commands) == 0 {
+		if len(commands) == 0 || p.name == "kubernetes.md" { // TestKubernetes has the cluster for that page
 			continue
 		}
 		t.Run(p.name, func(t *testing.T) {
@@ -180,8 +180,8 @@ func (r reader) serve(command string) {
 // TestFilesOfThePages validates the plans and systems that the pages show. An
 // excerpt first gets the fields that it leaves out.
 func TestFilesOfThePages(t *testing.T) {
-	const system = "endpoints: [http://127.0.0.1:1]\n"
-	rest := map[string]string{"stop": "target: sim/raft\n", "client": system, "error": system + "register: {read: 'GET /{key}', write: 'PUT /{key} {value}'}\n"}
+	const system, registers = "endpoints: [http://127.0.0.1:1]\n", "register: {read: 'GET /{key}', write: 'PUT /{key} {value}'}\n"
+	rest := map[string]string{"stop": "target: sim/raft\n", "client": system, "error": system + registers, "levels": system + registers}
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -195,7 +195,7 @@ func TestFilesOfThePages(t *testing.T) {
 	for _, p := range readPages(t) {
 		for _, text := range p.blocks("yaml") {
 			first, _, _ := strings.Cut(text, ":")
-			if first == "name" || first == "include" { // for GitHub and GitLab
+			if first == "name" || first == "include" || first == "apiVersion" { // for GitHub, GitLab and Kubernetes
 				continue
 			}
 			var out strings.Builder

@@ -24,11 +24,11 @@ const module = "github.com/capstan-dev/capstan"
 // import only packages from lower rows, and the packages of the folders that
 // contain it.
 var layers = [][]string{
-	{"history", "internal/chance", "internal/jsonvalue", "internal/number", "internal/suggest", "internal/testneeds", "reports/internal/junit"},
+	{"history", "internal/chance", "internal/jsonvalue", "internal/memory", "internal/number", "internal/suggest", "internal/task", "internal/testneeds", "internal/words", "reports/internal/junit"},
 	{"internal/search"},
 	{"linearize/internal"},
 	{"linearize"},
-	{"checker/phase", "checker/operations", "checker/isolation", "internal/testbrowser"},
+	{"checker/phase", "checker/operations", "checker/isolation", "internal/attribution", "internal/settled", "internal/testbrowser"},
 	{"checker/internal/linear/spec", "checker/internal/linear/ranks"},
 	{"checker/internal/linear"}, // the deciders
 	{"checker/internal/linear/kv"},
@@ -40,13 +40,16 @@ var layers = [][]string{
 	{"plan/yamlnode"},
 	{"checker", "workloads/gen", "cluster", "plan"},
 	{"checker/early", "checker/strength", "internal/transcript"},
-	{"cluster/internal/agent/fusefs"},
-	{"cluster/internal/agent"},
+	{"internal/agent/fusefs"},
+	{"internal/agent"},
+	{"internal/agent/pod"},
+	{"internal/linknet"},
 	{"workloads", "nemesis", "cluster/docker", "cluster/external", "cluster/sim"},
+	{"internal/kubernetes"},
 	{"workloads/longfork", "workloads/sequential"}, // they use the interfaces of other workloads
 	{"targets"},
 	{"targets/deploy", "targets/internal"},
-	{"targets/targettest"},
+	{"targets/targettest", "targets/internal/mongowire"},
 	{"targets/sim", "targets/postgres", "targets/mysql", "targets/cassandra", "targets/redis", "targets/dynamodb", "targets/spanner", "targets/riak", "targets/etcd"},
 	{"targets/own"}, // speaks the protocols of others
 	{"reports"},
@@ -65,12 +68,14 @@ var layers = [][]string{
 // reasons. Several folders are separated by spaces.
 var fences = map[string]struct{ folder, why string }{
 	"github.com/docker/docker":                 {"cluster/docker", "the client library must be replaceable in one folder"},
-	"github.com/hanwen/go-fuse":                {"cluster/internal/agent/fusefs", "only one package is a file system"},
+	"k8s.io/":                                  {"internal/kubernetes", "the client library must be replaceable in one folder"},
+	"github.com/hanwen/go-fuse":                {"internal/agent/fusefs", "only one package is a file system"},
 	"github.com/spf13/cobra":                   {"cmd", "only the command line knows flags"},
 	"github.com/jackc/pgx":                     {"targets/postgres", "a driver belongs to its target"},
 	"github.com/go-sql-driver/mysql":           {"targets/mysql", "a driver belongs to its target"},
 	"go.etcd.io/raft":                          {"targets/sim", "the protocol belongs to its target"},
 	"go.etcd.io/etcd":                          {"targets/etcd", "a driver belongs to its target"},
+	"go.mongodb.org/mongo-driver":              {"targets/internal/mongowire", "a driver belongs to its protocol"},
 	"github.com/gomodule/redigo":               {"targets/redis", "a driver belongs to its target"},
 	"github.com/aws/aws-sdk-go-v2":             {"targets/dynamodb", "a driver belongs to its target"},
 	"github.com/apache/cassandra-gocql-driver": {"targets/cassandra", "a driver belongs to its target"},
