@@ -127,7 +127,7 @@ func (k kind) history(r *rand.Rand, n int) []op {
 	keys, length, lost := 1+r.IntN(4)/3, 1+r.Int64N(14), r.IntN(4)
 	values := 2 + r.IntN(2) // the fewer, the more operations are equal
 	for i := range ops {
-		c := call{byte(r.IntN(3)), byte(r.IntN(keys)), byte(r.IntN(values)), byte(r.IntN(2*values-3))}
+		c := call{byte(r.IntN(3)), byte(r.IntN(keys)), byte(r.IntN(values)), byte(r.IntN(2*values - 3))}
 		all := k(states[c.key], c)
 		o := all[r.IntN(len(all))]
 		ops[i] = op{In: c, Out: o.out, Call: int64(2*i) - r.Int64N(length), Return: int64(2*i) + r.Int64N(length)}
