@@ -23,6 +23,9 @@ func (d *Deployment) startPods(ctx context.Context, c Config) error {
 	if err != nil {
 		return fmt.Errorf("read CAPSTAN_IMAGES: %w", err)
 	}
+	if d.Spec.Image != "" {
+		policy = docker.Auto
+	}
 	wanted, err := d.wantedImages(c)
 	if err != nil {
 		return err
