@@ -103,7 +103,7 @@ func (e *Engine) findNode(ctx context.Context, run, node, role string) (string, 
 	}
 	switch {
 	case len(ids) == 0:
-		return "", fmt.Errorf("no %s of node %s is running%s", role, node, inCluster(run))
+		return "", fmt.Errorf("no %s of node %s is running%s in Docker; on Kubernetes, use `kubectl exec`", role, node, inCluster(run))
 	case len(ids) > 1:
 		return "", fmt.Errorf("several clusters have a node %s: %s; say which", node, strings.Join(runs, ", "))
 	}

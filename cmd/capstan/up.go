@@ -113,7 +113,11 @@ func (a *app) startCluster(s harness.Experiment, name string) error {
 	boot, cancel := context.WithTimeout(a.stop, s.Plan.BootTimeout)
 	defer cancel()
 	p := a.err.followRun("")
-	p.Phase(fmt.Sprintf("starting %s with %s", s.Plan.Target, number.Of(s.Plan.Nodes, "node")))
+	if s.Topology.Pods {
+		p.Phase("attaching to the pods of " + s.Plan.Target)
+	} else {
+		p.Phase(fmt.Sprintf("starting %s with %s", s.Plan.Target, number.Of(s.Plan.Nodes, "node")))
+	}
 	sys, err := s.Target.Start(boot, s.Spec(name, harness.ForwardSteps(a.logger(), p.Step)))
 	if err == nil {
 		p.Step("waiting until all nodes are ready")

@@ -204,7 +204,7 @@ func (a *Attached) awaitFree(ctx context.Context) error {
 	return a.pods.await(ctx, func(all podSet) (bool, error) {
 		for _, n := range a.nodes {
 			if name, s := lastAgent(cmp.Or(all[n.name], &core.Pod{})); s.Running != nil {
-				return false, fmt.Errorf("another capstan is attached to pod %s, with the container %s; end that run, or use `capstan down`", n.name, name)
+				return false, fmt.Errorf("another capstan is attached to pod %s, with the container %s; end that run or use `capstan down`; the agent of a dead run ends within a minute", n.name, name)
 			}
 		}
 		return true, nil

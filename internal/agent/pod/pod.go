@@ -7,7 +7,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/capstan-dev/capstan/internal/agent"
@@ -58,7 +60,7 @@ func Serve(ctx context.Context, kind string, in io.Reader, out, log io.Writer) e
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	heard := watchedInput{in, time.AfterFunc(longestSilence, cancel)}
-	return agent.Serve(heard, out, agent.Config{Parts: []agent.Part{withProtocol{part}}, Stop: ctx, Log: log})
+	return agent.Serve(heard, out, agent.Config{Parts: []agent.Part{&withProtocol{Part: part}}, Stop: ctx, Log: log})
 }
 
 type watchedInput struct {
@@ -71,12 +73,26 @@ func (w watchedInput) Read(p []byte) (int, error) {
 	return w.Reader.Read(p)
 }
 
-type withProtocol struct{ agent.Part }
+// withProtocol adds the first request of a harness to a part.
+type withProtocol struct {
+	agent.Part
+	used atomic.Bool
+}
 
-func (p withProtocol) Verbs() map[string]agent.Verb {
-	all := map[string]agent.Verb{VerbProtocol: agent.Handle(func(context.Context, agent.None) (int, error) { return Protocol, nil })}
-	for name, v := range p.Part.Verbs() {
-		all[name] = v
-	}
+func (p *withProtocol) Verbs() map[string]agent.Verb {
+	all := map[string]agent.Verb{VerbProtocol: agent.Handle(func(context.Context, agent.None) (int, error) {
+		p.used.Store(true)
+		return Protocol, nil
+	})}
+	maps.Copy(all, p.Part.Verbs())
 	return all
+}
+
+// Close does nothing if no harness has ever attached. The rules in the pod may
+// belong to a later run.
+func (p *withProtocol) Close() error {
+	if !p.used.Load() {
+		return nil
+	}
+	return p.Part.Close()
 }
