@@ -24,8 +24,11 @@ const module = "github.com/capstan-dev/capstan"
 // import only packages from lower rows, and the packages of the folders that
 // contain it.
 var layers = [][]string{
-	{"history", "internal/chance", "internal/jsonvalue", "internal/number", "internal/suggest", "internal/task", "internal/testneeds", "reports/internal/junit"},
-	{"checker/phase", "checker/operations", "checker/isolation", "internal/attribution", "internal/testbrowser"},
+	{"history", "internal/chance", "internal/jsonvalue", "internal/memory", "internal/number", "internal/suggest", "internal/task", "internal/testneeds", "internal/words", "reports/internal/junit"},
+	{"internal/search"},
+	{"linearize/internal"},
+	{"linearize"},
+	{"checker/phase", "checker/operations", "checker/isolation", "internal/attribution", "internal/settled", "internal/testbrowser"},
 	{"checker/internal/linear/spec", "checker/internal/linear/ranks"},
 	{"checker/internal/linear"}, // the deciders
 	{"checker/internal/linear/kv"},
@@ -46,11 +49,11 @@ var layers = [][]string{
 	{"workloads/longfork", "workloads/sequential"}, // they use the interfaces of other workloads
 	{"targets"},
 	{"targets/deploy", "targets/internal"},
-	{"targets/targettest"},
+	{"targets/targettest", "targets/internal/mongowire"},
 	{"targets/sim", "targets/postgres", "targets/mysql", "targets/cassandra", "targets/redis", "targets/dynamodb", "targets/spanner", "targets/riak", "targets/etcd"},
 	{"targets/own"}, // speaks the protocols of others
 	{"reports"},
-	{"harness"},
+	{"harness", "internal/etcdreport"},
 	{"harness/shrink"}, // repeats runs
 	{"harness/hunt"},
 	{"harness/catalog/parts"},
@@ -62,7 +65,7 @@ var layers = [][]string{
 }
 
 // fences lists external packages that only one folder may import, with the
-// reasons.
+// reasons. Several folders are separated by spaces.
 var fences = map[string]struct{ folder, why string }{
 	"github.com/docker/docker":                 {"cluster/docker", "the client library must be replaceable in one folder"},
 	"k8s.io/":                                  {"internal/kubernetes", "the client library must be replaceable in one folder"},
@@ -72,11 +75,12 @@ var fences = map[string]struct{ folder, why string }{
 	"github.com/go-sql-driver/mysql":           {"targets/mysql", "a driver belongs to its target"},
 	"go.etcd.io/raft":                          {"targets/sim", "the protocol belongs to its target"},
 	"go.etcd.io/etcd":                          {"targets/etcd", "a driver belongs to its target"},
+	"go.mongodb.org/mongo-driver":              {"targets/internal/mongowire", "a driver belongs to its protocol"},
 	"github.com/gomodule/redigo":               {"targets/redis", "a driver belongs to its target"},
 	"github.com/aws/aws-sdk-go-v2":             {"targets/dynamodb", "a driver belongs to its target"},
 	"github.com/apache/cassandra-gocql-driver": {"targets/cassandra", "a driver belongs to its target"},
 	"cloud.google.com/go/spanner":              {"targets/spanner", "a driver belongs to its target"},
-	"github.com/anishathalye/porcupine":        {"checker/internal/linear", "one package owns the search"},
+	"github.com/anishathalye/porcupine":        {"checker/internal/linear linearize/porcupine", "it only gives second opinions, and draws for its own users"},
 	"github.com/chromedp/chromedp":             {"internal/testbrowser", "one package opens the browser for tests"},
 	"gopkg.in/yaml.v3":                         {"plan", "the YAML library must be replaceable in one folder"},
 }
@@ -168,7 +172,7 @@ func TestLayers(t *testing.T) {
 func checkFence(t *testing.T, from, imp string) {
 	t.Helper()
 	for outside, f := range fences {
-		if strings.HasPrefix(imp, outside) && !inside(from, f.folder) {
+		if strings.HasPrefix(imp, outside) && !slices.ContainsFunc(strings.Fields(f.folder), func(dir string) bool { return inside(from, dir) }) {
 			t.Errorf("%s imports %s; only %s may: %s", from, imp, f.folder, f.why)
 		}
 	}
