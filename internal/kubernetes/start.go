@@ -170,6 +170,8 @@ func (c *Client) nodeSpec(n docker.NodeSpec, spread map[string]string) core.PodS
 		volumes = append(volumes, core.Volume{Name: "shm", VolumeSource: core.VolumeSource{EmptyDir: shm}})
 		server.VolumeMounts = append(slices.Clone(mounts), core.VolumeMount{Name: "shm", MountPath: "/dev/shm"})
 	}
+	links.Env = []core.EnvVar{{Name: pod.OwnedVariable, Value: "true"}}
+	server.Env = links.Env
 	spec := barePod(links, server)
 	spec.Hostname, spec.InitContainers, spec.Volumes = n.Name, []core.Container{install}, volumes
 	spec.Affinity = &core.Affinity{PodAntiAffinity: &core.PodAntiAffinity{PreferredDuringSchedulingIgnoredDuringExecution: []core.WeightedPodAffinityTerm{{

@@ -58,7 +58,7 @@ type Network struct {
 	FindBystanders func(ctx context.Context) (map[netip.Addr]string, error)
 	answers        sync.Map // for the address of each bystander, whether it answers echo requests
 	// The station clients sends and receives the canaries of the harness. This
-	// field is nil if the harness cannot send canaries. Then whyNoClients has
+	// field is empty if the harness cannot send canaries. Then whyNoClients has
 	// the reason.
 	clients      atomic.Pointer[station]
 	whyNoClients error

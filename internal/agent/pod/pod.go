@@ -28,6 +28,10 @@ const (
 // ContainerVariable is the environment variable for the Terminator.
 const ContainerVariable = "CAPSTAN_CONTAINER"
 
+// OwnedVariable is set for the agents of a pod that ends with its owner. They wait
+// for the harness without a limit, because the pod may take long to pull its images.
+const OwnedVariable = "CAPSTAN_OWNED"
+
 // VerbProtocol answers with Protocol. The harness and the image of the agents may
 // come from different releases, so raise Protocol whenever a request changes.
 const (
@@ -59,8 +63,10 @@ func Serve(ctx context.Context, kind string, in io.Reader, out, log io.Writer) e
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	heard := watchedInput{in, time.AfterFunc(longestSilence, cancel)}
-	return agent.Serve(heard, out, agent.Config{Parts: []agent.Part{&withProtocol{Part: part}}, Stop: ctx, Log: log})
+	if os.Getenv(OwnedVariable) == "" {
+		in = watchedInput{in, time.AfterFunc(longestSilence, cancel)}
+	}
+	return agent.Serve(in, out, agent.Config{Parts: []agent.Part{&withProtocol{Part: part}}, Stop: ctx, Log: log})
 }
 
 type watchedInput struct {
