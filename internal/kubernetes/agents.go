@@ -177,7 +177,7 @@ func (s *session) attachAgent(ctx context.Context, name string, p *core.Pod, con
 				return
 			case <-tick.C:
 			}
-			if now := a.Answers(); now != answers {
+			if now := a.Answers(); now != answers || !s.started.Load() { // starting pods keep a machine busy
 				answers, silent = now, 0
 			}
 		}

@@ -46,7 +46,7 @@ type job struct {
 // refuses containers without them.
 func smallResources(memory string) core.ResourceRequirements {
 	return core.ResourceRequirements{
-		Requests: core.ResourceList{core.ResourceCPU: resource.MustParse("10m"), core.ResourceMemory: resource.MustParse("16Mi")},
+		Requests: core.ResourceList{core.ResourceCPU: resource.MustParse("25m"), core.ResourceMemory: resource.MustParse("16Mi")},
 		Limits:   core.ResourceList{core.ResourceCPU: resource.MustParse("2"), core.ResourceMemory: resource.MustParse(memory)},
 	}
 }

@@ -38,6 +38,7 @@ type session struct {
 	links   *linknet.Network
 	own     *podWatch // the pods that capstan has created
 	clients atomic.Pointer[clientPod]
+	started atomic.Bool // true after canaries have passed all links
 	leases  agent.Leases
 	alive   context.Context // ends when the session is closed
 	stop    context.CancelFunc
@@ -140,6 +141,7 @@ func (s *session) waitForLinks(ctx context.Context) error {
 		return &docker.Error{Doing: "measure the network", Err: err, Advice: fmt.Sprintf(
 			"a NetworkPolicy must allow UDP port %d among the nodes and the pod with the label %s=clients, and let this pod connect to the nodes", linknet.CanaryPort, labelRole)}
 	}
+	s.started.Store(true)
 	return s.links.CompareClocks(ctx)
 }
 
