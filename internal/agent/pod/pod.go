@@ -7,7 +7,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/capstan-dev/capstan/internal/agent"
@@ -25,6 +27,10 @@ const (
 
 // ContainerVariable is the environment variable for the Terminator.
 const ContainerVariable = "CAPSTAN_CONTAINER"
+
+// OwnedVariable is set for the agents of a pod that ends with its owner. They wait
+// for the harness without a limit, because the pod may take long to pull its images.
+const OwnedVariable = "CAPSTAN_OWNED"
 
 // VerbProtocol answers with Protocol. The harness and the image of the agents may
 // come from different releases, so raise Protocol whenever a request changes.
@@ -57,8 +63,10 @@ func Serve(ctx context.Context, kind string, in io.Reader, out, log io.Writer) e
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	heard := watchedInput{in, time.AfterFunc(longestSilence, cancel)}
-	return agent.Serve(heard, out, agent.Config{Parts: []agent.Part{withProtocol{part}}, Stop: ctx, Log: log})
+	if os.Getenv(OwnedVariable) == "" {
+		in = watchedInput{in, time.AfterFunc(longestSilence, cancel)}
+	}
+	return agent.Serve(in, out, agent.Config{Parts: []agent.Part{&withProtocol{Part: part}}, Stop: ctx, Log: log})
 }
 
 type watchedInput struct {
@@ -71,12 +79,26 @@ func (w watchedInput) Read(p []byte) (int, error) {
 	return w.Reader.Read(p)
 }
 
-type withProtocol struct{ agent.Part }
+// withProtocol adds the first request of a harness to a part.
+type withProtocol struct {
+	agent.Part
+	used atomic.Bool
+}
 
-func (p withProtocol) Verbs() map[string]agent.Verb {
-	all := map[string]agent.Verb{VerbProtocol: agent.Handle(func(context.Context, agent.None) (int, error) { return Protocol, nil })}
-	for name, v := range p.Part.Verbs() {
-		all[name] = v
-	}
+func (p *withProtocol) Verbs() map[string]agent.Verb {
+	all := map[string]agent.Verb{VerbProtocol: agent.Handle(func(context.Context, agent.None) (int, error) {
+		p.used.Store(true)
+		return Protocol, nil
+	})}
+	maps.Copy(all, p.Part.Verbs())
 	return all
+}
+
+// Close does nothing if no harness has ever attached. The rules in the pod may
+// belong to a later run.
+func (p *withProtocol) Close() error {
+	if !p.used.Load() {
+		return nil
+	}
+	return p.Part.Close()
 }
