@@ -187,14 +187,29 @@ func whyNoNode(p *core.Pod) string {
 	return ""
 }
 
-// lastAgent returns the state of the newest agent in a pod.
-func lastAgent(p *core.Pod) (name string, s core.ContainerState) {
-	for _, e := range slices.Backward(p.Spec.EphemeralContainers) {
-		if strings.HasPrefix(e.Name, agentPrefix) {
-			return e.Name, statusOf(p, e.Name).State
+// podAgents describes the agents that all runs have added to a pod.
+type podAgents struct {
+	running string // the name of one that runs
+	waiting bool   // the kubelet has not started one yet
+	killed  bool   // none runs, and the last one did not remove its rules
+}
+
+// agentsIn does not rely on the order of the containers, which a patch may change.
+func agentsIn(p *core.Pod) (all podAgents) {
+	last := &core.ContainerStateTerminated{}
+	for _, e := range p.Spec.EphemeralContainers {
+		switch s := statusOf(p, e.Name).State; {
+		case !strings.HasPrefix(e.Name, agentPrefix):
+		case s.Running != nil:
+			all.running = e.Name
+		case s.Terminated == nil:
+			all.waiting = true
+		case last.FinishedAt.Before(&s.Terminated.FinishedAt):
+			last = s.Terminated
 		}
 	}
-	return "", s
+	all.killed = all.running == "" && last.ExitCode != 0
+	return all
 }
 
 // awaitFree returns an error if the agent of another run stays in one of the pods.
@@ -203,7 +218,7 @@ func (a *Attached) awaitFree(ctx context.Context) error {
 	defer cancel()
 	return a.pods.await(ctx, func(all podSet) (bool, error) {
 		for _, n := range a.nodes {
-			if name, s := lastAgent(cmp.Or(all[n.name], &core.Pod{})); s.Running != nil {
+			if name := agentsIn(cmp.Or(all[n.name], &core.Pod{})).running; name != "" {
 				return false, fmt.Errorf("another capstan is attached to pod %s, with the container %s; end that run or use `capstan down`; the agent of a dead run ends within a minute", n.name, name)
 			}
 		}

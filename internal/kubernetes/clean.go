@@ -64,7 +64,7 @@ func (c *Client) removeLeftRules(ctx context.Context, selector string) (removed 
 	var pods []*core.Pod
 	all := w.now()
 	for _, name := range all.names() {
-		if _, s := lastAgent(all[name]); whyNoNode(all[name]) == "" && s.Terminated != nil && s.Terminated.ExitCode != 0 {
+		if whyNoNode(all[name]) == "" && agentsIn(all[name]).killed {
 			pods, removed = append(pods, all[name]), append(removed, "the rules of a killed agent in pod "+name)
 		}
 	}

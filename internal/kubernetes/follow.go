@@ -186,16 +186,10 @@ func (a *Attached) look(n *podNode) (incarnation, error) {
 		return now, fmt.Errorf("the pod %s %w", p.Name, errDeleted)
 	case s.State.Running == nil:
 		return now, fmt.Errorf("the container %s of pod %s does not run", s.Name, p.Name)
-	case n.lost != nil && n.agentPod == p.UID && time.Since(n.lostAt) >= silentSeconds*time.Second && kubeletIsLate(p):
+	case n.lost != nil && n.agentPod == p.UID && time.Since(n.lostAt) >= silentSeconds*time.Second && agentsIn(p).waiting:
 		return now, fmt.Errorf("the pod %s on the machine %s %w", p.Name, p.Spec.NodeName, errSilent)
 	}
 	return now, nil
-}
-
-// kubeletIsLate returns true unless the kubelet has started the newest agent of a pod.
-func kubeletIsLate(p *core.Pod) bool {
-	_, s := lastAgent(p)
-	return s.Running == nil && s.Terminated == nil
 }
 
 // checkNode returns an error unless the server and the agent of a node run.

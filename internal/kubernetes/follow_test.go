@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"slices"
+	"strconv"
 	"testing"
 
 	core "k8s.io/api/core/v1"
@@ -49,5 +50,30 @@ func TestPodOfTheMachinesNetworkIsNoNode(t *testing.T) {
 	pods, leftOut, err := (&Client{}).chooseNodes(all, "app=db")
 	if err != nil || !slices.Equal(pods, []*core.Pod{all["db-1"]}) || len(leftOut) != 1 {
 		t.Errorf("nodes %v, left out %q, %v; want only db-1", pods, leftOut, err)
+	}
+}
+
+func TestAgentsInAnyOrder(t *testing.T) {
+	ended := func(at int64, code int32) core.ContainerState {
+		return core.ContainerState{Terminated: &core.ContainerStateTerminated{FinishedAt: meta.Unix(at, 0), ExitCode: code}}
+	}
+	for want, states := range map[podAgents][]core.ContainerState{
+		{}:                            {ended(1, 137), ended(2, 0)},
+		{killed: true}:                {ended(1, 0), ended(2, 137)},
+		{killed: true, waiting: true}: {ended(1, 137), {}},
+		{running: agentPrefix + "1"}:  {ended(1, 137), {Running: &core.ContainerStateRunning{}}},
+	} {
+		p := &core.Pod{}
+		for i, s := range states {
+			name := agentPrefix + strconv.Itoa(i)
+			p.Spec.EphemeralContainers = append(p.Spec.EphemeralContainers, core.EphemeralContainer{EphemeralContainerCommon: core.EphemeralContainerCommon{Name: name}})
+			p.Status.EphemeralContainerStatuses = append(p.Status.EphemeralContainerStatuses, core.ContainerStatus{Name: name, State: s})
+		}
+		for range 2 {
+			if got := agentsIn(p); got != want {
+				t.Errorf("%+v, want %+v", got, want)
+			}
+			slices.Reverse(p.Spec.EphemeralContainers)
+		}
 	}
 }

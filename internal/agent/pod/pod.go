@@ -5,6 +5,7 @@ package pod
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -94,11 +95,11 @@ func (p *withProtocol) Verbs() map[string]agent.Verb {
 	return all
 }
 
-// Close does nothing if no harness has ever attached. The rules in the pod may
+// Close leaves the rules in the pod alone if no harness has ever attached. They may
 // belong to a later run.
 func (p *withProtocol) Close() error {
 	if !p.used.Load() {
-		return nil
+		return errors.New("capstan has not attached to this agent")
 	}
 	return p.Part.Close()
 }
