@@ -2,6 +2,7 @@ package reports
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -156,6 +157,9 @@ func summarize(r availability.Report) string {
 		parts, idle[s.Side] = append(parts, narrateSide(s)), refusesByRule(s)
 	}
 	text := "During faults, " + strings.Join(parts, "; ") + "."
+	if len(sides) > 1 && !slices.ContainsFunc(sides, func(s availability.SideInFaults) bool { return s.Answered() > 0 }) {
+		text = "During faults, no node answered any call: " + strings.Join(parts, "; ") + "."
+	}
 	var worst availability.Silence
 	for _, s := range r.Silences {
 		if strings.HasPrefix(s.Phase, "fault ") && !idle[s.Side] && s.Length > worst.Length {

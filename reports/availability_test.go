@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -26,6 +27,10 @@ func TestSilentSideIsNotFlattered(t *testing.T) {
 	want := "During faults, the faulty nodes were down for 8.0 s of 10.0 s (10 of 100 calls not answered); the other nodes answered all 1,000 calls. Longest silence: 5.00 s of the faulty nodes, during fault 1 kill."
 	if got := summarize(r); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
+	}
+	r.Totals = []availability.Rate{rate("hit", 0, 10, 10), rate("others", 0, 50, 0)} // the others are standbys
+	if got := summarize(r); !strings.HasPrefix(got, "During faults, no node answered any call: ") {
+		t.Errorf("without any answer: %s", got)
 	}
 }
 

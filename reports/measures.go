@@ -290,7 +290,7 @@ func convergence(r recovery.Convergence) section {
 	s := section{ID: "convergence", Title: "Convergence", Head: []string{"key", "node", "last read", "event"}}
 	s.Lead = fmt.Sprintf("All nodes agreed on %s of %s after the last update and the last heal.", number.Text(r.Converged), number.Of(r.Keys, "key"))
 	if r.Converged > 0 {
-		s.Lead += fmt.Sprintf(" The slowest key took %s.", formatDuration(r.Slowest))
+		s.Lead += fmt.Sprintf(" The slowest key took at most %s.", formatDuration(r.Slowest))
 	}
 	if r.Unread > 0 {
 		s.Lead += fmt.Sprintf(" Not read through every node: %s.", number.Of(r.Unread, "key"))

@@ -285,6 +285,9 @@ func (t describer) describeFaults(windows []history.Window, p history.Pair) stri
 		if f.Stopped && !t.timeless {
 			fmt.Fprintf(&s, " to %s", t.seconds(f.Stop))
 		}
+		if end < f.Start && !t.timeless {
+			fmt.Fprintf(&s, "; its injection began at %s", t.seconds(f.Begin))
+		}
 		if side := f.Sides[p.Invoke.Node]; side != "" {
 			fmt.Fprintf(&s, "; %s was on its %s side", p.Invoke.Node, side)
 		}

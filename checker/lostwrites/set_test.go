@@ -80,7 +80,6 @@ func setTwin(ops []setOp, healed int64) (f figures) {
 		if !x.In.Add {
 			continue
 		}
-		quiet = max(quiet, x.Call)
 		if !x.Crashed {
 			quiet = max(quiet, x.Return)
 			ack[x.In.V], elements[x.In.V] = 1, true
@@ -118,9 +117,12 @@ func isRead(o setOp) bool { return !o.In.Add && !o.Crashed }
 
 func lastReads(ops []setOp, quiet int64) (finals [][]int32, begun int64, known bool) {
 	last, names := map[string]setOp{}, map[string]bool{}
-	for _, x := range ops {
+	for i, x := range ops {
 		names[x.node] = true
-		if !isRead(x) || x.Call <= quiet {
+		// Of two invocations at the same time, the one that is recorded first is the earlier one.
+		addsLater := slices.ContainsFunc(ops[:i], func(y setOp) bool { return y.In.Add && y.Call > x.Call }) ||
+			slices.ContainsFunc(ops[i:], func(y setOp) bool { return y.In.Add && y.Call >= x.Call })
+		if !isRead(x) || x.Call <= quiet || addsLater {
 			continue
 		}
 		begun = max(begun, x.Call)

@@ -24,6 +24,8 @@ type Suspects struct {
 	Lead time.Duration
 	// Between is true if the faults only lie somewhere between the events.
 	Between bool
+	// Early is true if the event happened while the faults were being injected.
+	Early bool
 }
 
 // Find returns the suspects for events at the given times, which are sorted. These
@@ -35,7 +37,7 @@ func Find(windows []history.Window, times []time.Duration) Suspects {
 	}
 	for _, t := range slices.Backward(times) {
 		if found := inForce(windows, t, t); len(found) > 0 {
-			return Suspects{Faults: found}
+			return Suspects{Faults: found, Early: !slices.ContainsFunc(found, func(w history.Window) bool { return w.Start <= t })}
 		}
 	}
 	found := inForce(windows, times[0], times[len(times)-1])
@@ -78,6 +80,8 @@ func (s Suspects) String() string {
 		return ""
 	case s.Between:
 		return "Between these operations, fault " + text + "."
+	case s.Early:
+		return fmt.Sprintf("Fault %s; its injection began at %s.", text, words.Time(s.Faults[0].Begin))
 	case s.Lead > 0:
 		return fmt.Sprintf("Fault %s; it began %s after the first of these operations.", text, words.Time(s.Lead))
 	}

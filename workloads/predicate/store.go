@@ -1,5 +1,11 @@
 // Package predicate is the workload of transactions that read by predicates,
 // like Elle's closed-predicate. Package checker/txn judges its histories.
+//
+// The operation init {k: v, ...} inserts some keys. Then each txn has
+// ["insert", k, v], ["w", k, v], ["delete", k], ["r", k, v] and
+// ["rp", predicate, {"k": v, ...}]. A predicate is "true", ["=", v] or
+// ["mod", m, r]. If an insert finds its key, or a delete does not, the
+// transaction is rolled back.
 package predicate
 
 import "context"

@@ -9,7 +9,7 @@ memory: 1GiB
 url: mongodb://${address}/app
 ready: '{"hello": 1}'
 setup:
-  - '{"replSetInitiate": {"_id": "rs", "settings": {"electionTimeoutMillis": 3000}, "members": [{"_id": 1, "host": "n1"}, {"_id": 2, "host": "n2"}, {"_id": 3, "host": "n3"}]}}'
+  - '{"replSetInitiate": {"_id": "rs", "settings": {"electionTimeoutMillis": 3000, "catchUpTimeoutMillis": 1000}, "members": [{"_id": 1, "host": "n1"}, {"_id": 2, "host": "n2"}, {"_id": 3, "host": "n3"}]}}'
   - '{"update": "kv", "updates": [{"q": {"_id": "ready"}, "u": {}, "upsert": true}], "writeConcern": {"w": 3}}'
 leader: '{"hello": 1} -> isWritablePrimary=true'
 levels: {write: [majority, "1"], read: [linearizable, majority, local]}
