@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/internal/task"
 )
 
 const (
@@ -105,18 +106,27 @@ func (w *Network) CompareClocks(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("compare clocks: %w", err)
 	}
-	got, err := arrivals(ctx)
-	if err != nil {
-		return fmt.Errorf("compare clocks: %w", err)
-	}
-	for _, m := range members {
-		to, back := got[cluster.Link{From: cluster.Clients, To: m.Name}], got[cluster.Link{From: m.Name, To: cluster.Clients}]
-		if to.Arrived > 0 && back.Arrived > 0 {
-			w.clocks.note(m.Name, to.Min, back.Min, time.Now())
+	// On a busy machine, a receiver may count the canaries long after they were sent.
+	for end := time.Now().Add(settleTime); ; {
+		got, err := arrivals(ctx)
+		if err != nil {
+			return fmt.Errorf("compare clocks: %w", err)
 		}
-		if _, known := w.clocks.lookUp(m.Name); !known {
-			return fmt.Errorf("compare clocks: no undisturbed canaries pass between %s and the clients", m.Name)
+		unknown := ""
+		for _, m := range members {
+			to, back := got[cluster.Link{From: cluster.Clients, To: m.Name}], got[cluster.Link{From: m.Name, To: cluster.Clients}]
+			if to.Arrived > 0 && back.Arrived > 0 {
+				w.clocks.note(m.Name, to.Min, back.Min, time.Now())
+			}
+			if _, known := w.clocks.lookUp(m.Name); !known && !w.isAway(m.Name) {
+				unknown = m.Name
+			}
+		}
+		if unknown == "" {
+			return nil
+		}
+		if time.Now().After(end) || task.Sleep(ctx, canaryPause) != nil {
+			return fmt.Errorf("compare clocks: no undisturbed canaries pass between %s and the clients", unknown)
 		}
 	}
-	return nil
 }
