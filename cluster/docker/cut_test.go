@@ -347,9 +347,12 @@ func TestShapesEndWithTheLease(t *testing.T) {
 	}
 	c.Hang()
 	until(t, 70*time.Second, c.Lapsed)
-	if a, b := there(), back(); a.Arrived != 50 || b.Arrived != 50 {
-		t.Errorf("after the lease ended: %+v, %+v", a, b)
-	}
+	until(t, 30*time.Second, func() error { // the released packets are still on their way
+		if a, b := there(), back(); a.Arrived != 50 || b.Arrived != 50 {
+			return fmt.Errorf("after the lease ended: %+v, %+v", a, b)
+		}
+		return nil
+	})
 	if err := c.Net.Apply(context.WithoutCancel(t.Context()), cluster.LinkState{}); !errors.Is(err, cluster.ErrLapsed) {
 		t.Errorf("heal after the lapse: %v", err)
 	}

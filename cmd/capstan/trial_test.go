@@ -251,5 +251,6 @@ func TestTrialInTheSim(t *testing.T) {
 
 func TestTrialOnRealClusters(t *testing.T) {
 	testneeds.Asked(t, testneeds.Docker)
+	testneeds.Asked(t, testneeds.Night)
 	putToTrial(t, realOnes(), max(8, testneeds.Count(t, "CAPSTAN_TRIALS", 24)/10), 2, 30*time.Second)
 }

@@ -33,15 +33,17 @@ const (
 	Chromium = "chromium"
 	// Long is the time for simulations that take many seconds.
 	Long = "long"
+	// Night is the time for trials on real clusters that take minutes each.
+	Night = "night"
 )
 
 // The function Asked skips the test unless CAPSTAN_REQUIRE names what the test
-// needs. The parameter `thing` is Docker, Kubernetes, Chromium or Long.
+// needs. The parameter `thing` is one of the constants above.
 func Asked(t testing.TB, thing string) {
 	t.Helper()
 	for _, name := range asked() {
-		if name != Docker && name != Kubernetes && name != Chromium && name != Long {
-			t.Fatalf("CAPSTAN_REQUIRE names %q, want some of %s, %s, %s and %s", name, Docker, Kubernetes, Chromium, Long)
+		if known := []string{Docker, Kubernetes, Chromium, Long, Night}; !slices.Contains(known, name) {
+			t.Fatalf("CAPSTAN_REQUIRE names %q, want some of %s", name, strings.Join(known, ", "))
 		}
 	}
 	if !slices.Contains(asked(), thing) {
