@@ -140,7 +140,7 @@ func TestPageInTheBrowser(t *testing.T) {
 			}
 		}
 		text := testbrowser.Evaluate[string](p, "document.querySelector('.verdict').innerText")
-		for _, want := range []string{"✗ VIOLATION: a promise is broken", "A client read an old value after a newer one had been acknowledged or read.", "into fault 1 (partition)"} {
+		for _, want := range []string{"✗ VIOLATION: a promise is broken", "A client read an old value although a newer one was already known.", "into fault 1 (partition)"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("the verdict does not say %q:\n%s", want, text)
 			}

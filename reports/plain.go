@@ -66,7 +66,7 @@ var meanings = map[string]string{
 	consistency.Sequential:        "No single order of the operations explains what the clients saw.",
 }
 
-const readOfOld = "A client read an old value after a newer one had been acknowledged or read."
+const readOfOld = "A client read an old value although a newer one was already known."
 
 // describeProblem describes in one sentence what went wrong, without technical
 // terms.

@@ -25,10 +25,10 @@ func check(t testing.TB, dir string) reports.Results {
 	return res
 }
 
-// TestLegal judges simulated reports, with and without watches. CAPSTAN_HISTORIES
+// TestLegal judges simulated reports, with and without watches. CAPSTAN_REPORTS
 // sets their number.
 func TestLegal(t *testing.T) {
-	for seed := range testneeds.Count(t, "CAPSTAN_HISTORIES", 16) {
+	for seed := range testneeds.Count(t, "CAPSTAN_REPORTS", testneeds.Size(16, 300)) {
 		ops, events := simulate(uint64(seed), 400, 8+seed%4*10)
 		if res := check(t, save(t, ops, events[:len(events)*(seed%3)/2])); res.Verdict != checker.Valid {
 			t.Fatalf("seed %d: %s: %+v", seed, res.Verdict, res.Checks)
