@@ -1,5 +1,5 @@
 title: With majority writes and linearizable reads, a failover of MongoDB loses nothing.
 expect: no violation
 target: mongodb
-faults: [isolate(primary) 12s @5s]
-time-limit: 25s
+faults: [isolate(primary) 22s @5s]
+time-limit: 32s
