@@ -89,7 +89,7 @@ func (s *historyBuilder) makeRoom(r *record) error {
 		if s.memory > 0 {
 			all = min(all, float64(s.memory/eventBytes))
 		}
-		s.events = append(make([]Event, 0, max(int(all), n+n/16)+checkEvery), s.events...)
+		s.events = append(memory.Large[Event](0, max(int(all), n+n/16)+checkEvery), s.events...)
 	}
 	return nil
 }
