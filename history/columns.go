@@ -1,7 +1,9 @@
 package history
 
 import (
+	"encoding/binary"
 	"encoding/json"
+	"math/bits"
 	"time"
 )
 
@@ -62,11 +64,20 @@ func (d *decoder) resolve(c *column) {
 // the same name. Otherwise, the result is nil.
 func (d *decoder) expected(at int, b []byte) *slot {
 	if at < len(d.layout) {
-		if s := &d.layout[at]; len(s.lead) > 0 && len(b) > len(s.lead) && string(b[:len(s.lead)]) == string(s.lead) {
+		if s := &d.layout[at]; len(s.lead) > 0 && len(b) > len(s.lead) && startsWith(b, s.lead) {
 			return s
 		}
 	}
 	return nil
+}
+
+// startsWith is faster than bytes.HasPrefix for a short prefix. b must not be shorter.
+func startsWith(b, prefix []byte) bool {
+	n, order := len(prefix), binary.LittleEndian
+	if n < 8 || n > 16 {
+		return string(b[:n]) == string(prefix)
+	}
+	return order.Uint64(b) == order.Uint64(prefix) && order.Uint64(b[n-8:]) == order.Uint64(prefix[n-8:])
 }
 
 // remember records the field in place `at`, for the next record.
@@ -82,17 +93,27 @@ func (d *decoder) remember(at int, c *column, lead []byte) *slot {
 // leadingNatural returns the natural number with which b begins, and the number of its
 // digits. n is -1 if there is no such number up to 2^62, or if it has leading zeros.
 func leadingNatural(b []byte) (n int64, digits int) {
-	for _, c := range b {
-		if c -= '0'; c > 9 {
-			break
-		}
-		n = n*10 + int64(c)
-		digits++
+	if len(b) >= 8 {
+		n, digits = firstDigits(binary.LittleEndian.Uint64(b))
+	}
+	for ; digits < len(b) && b[digits]-'0' <= 9; digits++ {
+		n = n*10 + int64(b[digits]-'0')
 	}
 	if digits == 0 || digits > 19 || uint64(n) > 1<<62 || digits > 1 && b[0] == '0' {
 		return -1, digits
 	}
 	return n, digits
+}
+
+// firstDigits returns the number with which eight characters begin, and how many digits it
+// has. It joins the digits to pairs, then to fours, then to one number.
+func firstDigits(w uint64) (n int64, digits int) {
+	w ^= '0' * ones
+	digits = bits.TrailingZeros64(atLeast(w, 10)) / 8
+	w <<= uint(64 - 8*digits)
+	w = (w*10 + w>>8) & 0x00ff00ff00ff00ff
+	w = (w*100 + w>>16) & 0x0000ffff0000ffff
+	return int64(uint32(w*10000 + w>>32)), digits
 }
 
 // naturalOf returns the value of a natural number, and -1 for any other text.

@@ -146,11 +146,9 @@ func (d *decoder) split(b []byte) (end int, ok bool) {
 			}
 		}
 		i += len(s.lead)
-		n, digits := leadingNatural(b[i:])
-		end = i + digits
-		if n >= 0 && end < len(b) && (b[end] == ',' || b[end] == '}') {
-			d.addMember(s.column, b[i:end], n, false)
-			i = end
+		if size, natural := plainValue(b[i:]); size > 0 {
+			d.addMember(s.column, b[i:i+size], natural, false)
+			i += size
 			continue
 		}
 		k := skipper{blanks: true}
@@ -166,6 +164,23 @@ func (d *decoder) split(b []byte) (end int, ok bool) {
 		d.addMember(s.column, v, -1, k.odd)
 		i = end
 	}
+}
+
+// plainValue returns the length of the value with which b begins, if it is a natural number
+// or a string that needs no check, and otherwise 0. For natural, see member.
+func plainValue(b []byte) (size int, natural int64) {
+	switch {
+	case len(b) == 0:
+	case b[0] == '"':
+		if end := skipPlain(b, 1); end < len(b) && b[end] == '"' {
+			return end + 1, -1
+		}
+	case b[0]-'0' <= 9:
+		if n, end := leadingNatural(b); n >= 0 && end < len(b) && (b[end] == ',' || b[end] == '}') {
+			return end, n
+		}
+	}
+	return 0, -1
 }
 
 // addMember sets the fields one by one, which is much faster than to append a whole member.

@@ -52,7 +52,7 @@ func (s *skipper) value(b []byte, i, depth int) (int, bool) {
 
 // gap skips the white space at b[i], if white space is allowed.
 func (s *skipper) gap(b []byte, i int) int {
-	for s.blanks && i < len(b) && isBlank(b[i]) {
+	for i < len(b) && isBlank(b[i]) && s.blanks {
 		s.spaced = true
 		i++
 	}
@@ -89,50 +89,67 @@ func skipWord(b []byte, i int, word string) (int, bool) {
 	return i + len(word), true
 }
 
+// array also skips the arrays within the array, because that is faster than to call itself.
 func (s *skipper) array(b []byte, i, depth int) (int, bool) {
-	if i = s.gap(b, i+1); i < len(b) && b[i] == ']' {
-		return i + 1, true
-	}
-	for start := i; i < len(b); {
-		if b[i]-'1' < 9 { // most elements are natural numbers
+	for outer, start := depth, i; i < len(b) && depth <= maxDepth; {
+		ok := true
+		switch c := b[i]; {
+		case c == '[':
+			depth, start = depth+1, i
+			if i = s.gap(b, i+1); i == len(b) || b[i] != ']' {
+				continue
+			}
+		case c-'1' < 9: // most elements are natural numbers
 			end := skipDigits(b, i+1)
 			if end < len(b) && b[end] == ',' {
-				if i = end + 1; end-start > 4 && i < len(b) && b[i]-'1' < 9 && b[start]-'1' < 9 {
+				if i = end + 1; end-start > 5 && b[start+1]-'1' < 9 {
 					i += numberRun(b[i:], ',')
 				}
 				continue
 			}
 			if end < len(b) && b[end] == ']' {
-				return end + 1, true
+				i = end
+			} else {
+				i, ok = s.number(b, i)
 			}
-		}
-		var ok bool
-		switch c := b[i]; {
+		case c == '"':
+			if end := skipPlain(b, i+1); end < len(b) && b[end] == '"' {
+				i = end + 1
+			} else {
+				i, ok = s.quoted(b, i)
+			}
+		case c == 'n':
+			i, ok = skipWord(b, i, "null")
 		case c == ' ' && s.blanks:
 			s.spaced, i = true, i+1
 			continue
-		case c == '"':
-			i, ok = s.quoted(b, i)
 		default:
-			i, ok = s.value(b, i, depth+1)
+			i, ok = s.value(b, i, depth)
 		}
-		if !ok {
-			return i, false
+		for ; ok && i < len(b) && b[i] != ','; i++ {
+			if b[i] != ']' {
+				s.spaced, ok = true, s.blanks && isBlank(b[i])
+			} else if depth--; depth == outer {
+				return i + 1, true
+			}
 		}
-		if i = s.gap(b, i); i == len(b) || b[i] != ',' {
-			return skipWord(b, i, "]")
+		if !ok || i == len(b) {
+			break
 		}
 		i++
 	}
 	return i, false
 }
 
+// ones and high have the lowest and the highest bit of each of eight bytes.
+const ones, high = 0x0101010101010101, 0x8080808080808080
+
+// atLeast marks the bytes of w that are not below least, by their highest bit.
+func atLeast(w, least uint64) uint64 { return (w&^high + (0x80-least)*ones | w) & high }
+
 // numberRun returns the length of a text at the beginning of b that consists of positive
-// numbers, each followed by one separator. It looks at eight bytes at once, and marks
-// bytes by their highest bit.
+// numbers, each followed by one separator. It looks at eight bytes at once.
 func numberRun(b []byte, separator byte) (n int) {
-	const ones, high = 0x0101010101010101, 0x8080808080808080
-	atLeast := func(w, least uint64) uint64 { return (w&^high + (0x80-least)*ones | w) & high }
 	starts := uint64(0x80)
 	for i := 0; i+8 <= len(b); i += 8 {
 		w := binary.LittleEndian.Uint64(b[i:])
@@ -178,7 +195,7 @@ func (s *skipper) object(b []byte, i, depth int) (int, bool) {
 
 func (s *skipper) quoted(b []byte, i int) (int, bool) {
 	start, seen := i, byte(0)
-	for i++; i < len(b); i++ {
+	for i = skipPlain(b, i+1); i < len(b); i++ {
 		seen |= b[i]
 		switch c := b[i]; {
 		case c == '"':
@@ -211,8 +228,16 @@ func (s *skipper) quoted(b []byte, i int) (int, bool) {
 	return i, false
 }
 
+// skipPlain skips the most common characters of a string, which need no check.
+func skipPlain(b []byte, i int) int {
+	for i < len(b) && int8(b[i]) > '"' && b[i] != '\\' {
+		i++
+	}
+	return i
+}
+
 func skipDigits(b []byte, i int) int {
-	for i < len(b) && b[i] >= '0' && b[i] <= '9' {
+	for i < len(b) && b[i]-'0' <= 9 {
 		i++
 	}
 	return i
