@@ -9,36 +9,40 @@ import "slices"
 // gives the component of each vertex, or none. The algorithm is Tarjan's (SIAM
 // J. Comput. 1, 1972), without recursion.
 func (g *Graph) findComponents(allow Set) (of []int32, count int32) {
-	return g.visitAll(allow, false)
-}
-
-// hasCycle is faster than findComponents, because most edges lead to later transactions. So
-// a search that begins with the last transaction stays in a small part of the memory.
-func (g *Graph) hasCycle() bool {
-	_, count := g.visitAll(^Set(0), true)
-	return count > 0
-}
-
-func (g *Graph) visitAll(allow Set, backwards bool) (of []int32, count int32) {
 	n := int32(g.Vertices())
-	of = make([]int32, n)
-	t := tarjan{g: g, allow: allow, of: of, low: make([]int32, n), at: make([]int32, n)}
+	t := tarjan{g: g, allow: allow, of: slices.Repeat([]int32{none}, int(n)), low: make([]int32, n), at: slices.Clone(g.start)}
 	for v := range n {
-		of[v] = none
-		t.at[v] = g.start[v]
-	}
-	for v := range n {
-		if backwards && int(v) < g.Txns {
-			v = int32(g.Txns) - 1 - v
-		}
 		if t.low[v] == 0 {
 			t.visit(v)
 		}
-		if backwards && t.count > 0 {
-			break
+	}
+	return t.of, t.count
+}
+
+// hasCycle is faster than findComponents. It removes vertices to which no edge leads, until
+// there is no such vertex (Kahn, CACM 5, 1962). Only cycles keep vertices from being removed.
+func (g *Graph) hasCycle() bool {
+	const removed = -1
+	incoming, left := make([]int32, g.Vertices()), g.Vertices()
+	for _, h := range g.heads {
+		incoming[h.Vertex()]++
+	}
+	var free []int32
+	for first := range incoming {
+		if incoming[first] == 0 {
+			free = append(free, int32(first))
+		}
+		for len(free) > 0 {
+			v := free[len(free)-1]
+			free, incoming[v], left = free[:len(free)-1], removed, left-1
+			for _, h := range g.Outgoing(v) {
+				if incoming[h.Vertex()]--; incoming[h.Vertex()] == 0 {
+					free = append(free, h.Vertex())
+				}
+			}
 		}
 	}
-	return of, t.count
+	return left > 0
 }
 
 const none = -1
