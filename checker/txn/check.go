@@ -34,11 +34,7 @@ func Check(ctx context.Context, l *txnlog.Log, inf Infer, model string) (*Outcom
 	if out.OK == 0 {
 		return nil, fmt.Errorf("no transaction of %d was acknowledged (ok): nothing was shown", len(l.Txns))
 	}
-	var known times
-	var wg sync.WaitGroup
-	wg.Go(func() { known = timesOf(l) })
 	found, err := inf(l)
-	wg.Wait()
 	if err != nil {
 		return nil, err
 	}
@@ -51,12 +47,12 @@ func Check(ctx context.Context, l *txnlog.Log, inf Infer, model string) (*Outcom
 	}
 	var d *decider
 	if found.History != nil && model != "" && (!found.Ordered || !isSerial(model) || len(found.Dependencies().Open) > 0) {
-		d = &decider{ctx: ctx, log: l, times: known, history: sync.OnceValue(found.History), infer: inf, answers: map[string]decide.Answer{}}
+		d = &decider{ctx: ctx, log: l, history: sync.OnceValue(found.History), infer: inf, answers: map[string]decide.Answer{}}
 	}
 	// If the strongest model allows an execution, there are no cycles, so no
 	// search is needed.
 	if d == nil || model != isolation.StrictSerializable || len(out.Anomalies) > 0 || !d.allowsModel(model) {
-		out.searchCycles(ctx, l, found, known)
+		out.searchCycles(ctx, l, found)
 	}
 	if d != nil {
 		out.decideModel(d, model, found)
@@ -72,29 +68,13 @@ func Check(ctx context.Context, l *txnlog.Log, inf Infer, model string) (*Outcom
 
 // searchCycles searches for cycles of dependencies, and adds those that it
 // finds to the outcome.
-func (o *Outcome) searchCycles(ctx context.Context, l *txnlog.Log, found *infer.Inference, known times) {
+func (o *Outcome) searchCycles(ctx context.Context, l *txnlog.Log, found *infer.Inference) {
 	d := found.Dependencies()
-	if d.Barriers > 0 {
-		known.realtime = slices.Clone(known.realtime)
-		shiftBarriers(known.realtime, int32(len(l.Txns)), int32(d.Barriers))
-	}
-	g := graph.New(len(l.Txns), d.Barriers+known.barriers, d.Edges, known.process, known.realtime)
+	realtime, barriers := realtimeEdges(l, len(l.Txns)+d.Barriers)
+	g := graph.New(len(l.Txns), d.Barriers+barriers, d.Edges, processEdges(l), realtime)
 	o.addCycles(graph.Search(g, graph.Options{Implied: isolation.Implied, Stop: pastDeadline(ctx)}), found, l)
 	if o.Counts[isolation.GSingleItem] > 0 {
 		o.addSingleCycles(g, found, l)
-	}
-}
-
-// shiftBarriers adds `by` to the numbers of all barriers in edges. A vertex is
-// a barrier if its number is at least n.
-func shiftBarriers(edges []graph.Edge, n, by int32) {
-	for i, e := range edges {
-		if e.From >= n {
-			edges[i].From += by
-		}
-		if to := e.Head.Vertex(); to >= n {
-			edges[i].Head = graph.NewHead(to+by, e.Head.Class())
-		}
 	}
 }
 

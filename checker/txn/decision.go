@@ -67,7 +67,6 @@ func isSerial(model string) bool { return isolation.ImpliesAny(model, []string{"
 type decider struct {
 	ctx     context.Context
 	log     *txnlog.Log
-	times   times
 	history func() decide.History // computed once, when the history is first needed
 	infer   Infer
 	answers map[string]decide.Answer
@@ -77,7 +76,7 @@ type decider struct {
 func (d *decider) findExecution(def definition) decide.Answer {
 	a, known := d.answers[def.name]
 	if !known && !d.outOfTime() {
-		h := def.withOrders(d.times, d.history())
+		h := def.withOrders(d.log, d.history())
 		a = decide.Decide(&h, def.execution, d.outOfTime)
 		d.answers[def.name] = a
 	}
@@ -87,16 +86,15 @@ func (d *decider) findExecution(def definition) decide.Answer {
 func (d *decider) outOfTime() bool { return d.ctx.Err() != nil }
 
 // withOrders adds to a history the order that its executions must respect.
-func (def definition) withOrders(t times, h decide.History) decide.History {
-	h.EndedBefore = t.since
-	switch def.keeps {
-	case graph.Process:
-		h.Known = t.process
-	case graph.Realtime:
-		h.Known, h.Barriers = t.realtime, t.barriers
-		if t.timeless { // the order of processes is known even without times
-			h.Known, h.Barriers = t.process, 0
-		}
+func (def definition) withOrders(l *txnlog.Log, h decide.History) decide.History {
+	h.EndedBefore = completedBefore(l)
+	switch {
+	case def.keeps == graph.Realtime && !l.CompletionOnly():
+		h.Known, h.Barriers = realtimeEdges(l, len(l.Txns))
+	case def.keeps == graph.Realtime: // the order of processes is known even without times
+		h.Known, h.Barriers = processEdges(l), 0
+	case def.keeps == graph.Process:
+		h.Known = processEdges(l)
 	}
 	return h
 }
@@ -177,7 +175,7 @@ func (d *decider) proveRefuted(def definition, core []int32) infer.Anomaly {
 		if err != nil {
 			return false
 		}
-		h := def.withOrders(timesOf(part), found.History())
+		h := def.withOrders(part, found.History())
 		a := decide.Decide(&h, def.execution, d.outOfTime)
 		return a.Decided && a.Order == nil
 	}
@@ -198,7 +196,7 @@ func (d *decider) proveRefuted(def definition, core []int32) infer.Anomaly {
 	if err != nil {
 		return out
 	}
-	h := def.withOrders(timesOf(part), found.History())
+	h := def.withOrders(part, found.History())
 	t := translation{d.log, part, txns, &h, def.execution == decide.Snapshot}
 	if cycle := decide.Prove(&h, def.execution); cycle != nil {
 		out.Cycle = &infer.Cycle{Steps: t.steps(cycle)}

@@ -5,23 +5,6 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/txn/txnlog"
 )
 
-// The type times holds two orders of the transactions as edges: the order of
-// processes, and the order of real time. The edges of real time lead through
-// barriers, see graph.Graph.
-type times struct {
-	process, realtime []graph.Edge
-	barriers          int
-	timeless          bool    // there are no invocations, so the order of real time is unknown
-	since             []int32 // by transaction: the number of transactions that had completed when it was invoked
-}
-
-func timesOf(l *txnlog.Log) (t times) {
-	t.process = processEdges(l)
-	t.realtime, t.barriers = realtimeEdges(l)
-	t.since, t.timeless = completedBefore(l), l.CompletionOnly()
-	return t
-}
-
 // processEdges returns an edge from each successful transaction to the next
 // successful transaction of the same process.
 //
@@ -35,17 +18,17 @@ func timesOf(l *txnlog.Log) (t times) {
 // -realtime instead of -process. Only histories without invocations have no
 // order of real time.
 func processEdges(l *txnlog.Log) []graph.Edge {
-	last := map[int32]int32{}
+	var last txnlog.NumberIndex
 	edges := make([]graph.Edge, 0, len(l.Txns))
 	for t := range l.Txns {
 		if l.Txns[t].Outcome != txnlog.OK {
 			continue
 		}
-		p := l.Txns[t].Process
-		if before, there := last[p]; there {
+		p := int64(l.Txns[t].Process)
+		if before, there := last.Get(p); there {
 			edges = append(edges, graph.NewEdge(before, int32(t), graph.Process))
 		}
-		last[p] = int32(t)
+		last.Set(p, int32(t))
 	}
 	return edges
 }
@@ -56,8 +39,9 @@ func processEdges(l *txnlog.Log) []graph.Edge {
 // The edges lead through barriers, see graph.Graph, so three edges for each
 // transaction are enough. A barrier replaces several completions in a row,
 // without an invocation between them. Edges lead from each barrier to the
-// transactions that were invoked next, and to the next barrier.
-func realtimeEdges(l *txnlog.Log) (edges []graph.Edge, barriers int) {
+// transactions that were invoked next, and to the next barrier. The barriers are
+// numbered from n.
+func realtimeEdges(l *txnlog.Log, n int) (edges []graph.Edge, barriers int) {
 	events := make([]int32, l.Events) // by position of an event: 1 + its transaction, negative if the event is a completion
 	for t := range l.Txns {
 		tx := &l.Txns[t]
@@ -72,7 +56,7 @@ func realtimeEdges(l *txnlog.Log) (edges []graph.Edge, barriers int) {
 		}
 	}
 	edges = make([]graph.Edge, 0, 3*len(l.Txns))
-	n, open := len(l.Txns), false
+	open := false
 	for _, e := range events {
 		switch {
 		case e < 0:

@@ -17,14 +17,14 @@ type builder struct {
 	log  Log
 	sets bool // the history contains sets, not lists
 
-	processes numberIndex // the position of each process in calls
+	processes NumberIndex // the position of each process in calls
 	calls     []call
 	// invoked and loose are true if there was an invocation, and a completion without one.
 	invoked, loose bool
 	timed          bool // the time of some event is not its position
 
 	keys   []keyLists
-	number numberIndex      // number of each key whose name is a natural number
+	number NumberIndex      // number of each key whose name is a natural number
 	named  map[string]int32 // number of each other key, by its name in JSON
 	texts  map[string]int32 // position in log.Texts of each value, by its JSON
 	nodes  map[string]int32
@@ -65,10 +65,10 @@ func (b *builder) add(e *history.Event) error {
 	if e.Process > math.MaxInt32 || e.Index > math.MaxInt32 {
 		return &history.MalformedError{Event: *e, Msg: "its index or process is 2^31 or more"}
 	}
-	at, known := b.processes.get(int64(e.Process))
+	at, known := b.processes.Get(int64(e.Process))
 	if !known && e.Kind == history.Invoke {
 		at, known = int32(len(b.calls)), true
-		b.processes.set(int64(e.Process), at)
+		b.processes.Set(int64(e.Process), at)
 		b.calls = append(b.calls, call{})
 	}
 	if !known {

@@ -1,7 +1,7 @@
 package txnlog
 
-// numberIndex maps numbers to positions, and is fast for small numbers.
-type numberIndex struct {
+// NumberIndex maps numbers to positions, and is fast for small numbers.
+type NumberIndex struct {
 	pages []*page         // for numbers below smallest
 	large map[int64]int32 // for all others
 }
@@ -12,7 +12,8 @@ type page [1 << 10]int32
 
 const smallest = 1 << 20
 
-func (x *numberIndex) get(n int64) (int32, bool) {
+// Get returns the position of a number, and whether it has one.
+func (x *NumberIndex) Get(n int64) (int32, bool) {
 	if uint64(n) >= smallest {
 		at, ok := x.large[n]
 		return at, ok
@@ -25,7 +26,8 @@ func (x *numberIndex) get(n int64) (int32, bool) {
 	return at - 1, at > 0
 }
 
-func (x *numberIndex) set(n int64, at int32) {
+// Set gives a number a position, which must not be negative.
+func (x *NumberIndex) Set(n int64, at int32) {
 	if uint64(n) >= smallest {
 		if x.large == nil {
 			x.large = map[int64]int32{}

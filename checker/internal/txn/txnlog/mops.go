@@ -122,10 +122,10 @@ func (b *builder) parseElements(v []byte) int {
 // parseKey returns the number of the key with which v begins, and the key's length.
 func (b *builder) parseKey(v []byte) (int32, int) {
 	if number, n := parseNatural(v); n > 0 {
-		at, known := b.number.get(number)
+		at, known := b.number.Get(number)
 		if !known {
 			at = b.newKey(v[:n])
-			b.number.set(number, at)
+			b.number.Set(number, at)
 		}
 		return at, n
 	}
