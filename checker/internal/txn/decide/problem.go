@@ -53,6 +53,7 @@ type problem struct {
 	vertices int
 	versions rows // by key, without the initial version
 	readers  rows // by version
+	writes   rows // by transaction: the versions that it wrote
 }
 
 func newProblem(h *History, m Model) *problem {
@@ -68,6 +69,7 @@ func newProblem(h *History, m Model) *problem {
 		return h.Versions[i].Key, int32(i)
 	})
 	p.readers = newRows(len(h.Versions), len(h.Reads), func(i int) (int32, int32) { return h.Reads[i].Version, h.Reads[i].By })
+	p.writes = newRows(h.Txns, len(h.Versions), func(i int) (int32, int32) { return h.Versions[i].Writer, int32(i) })
 	return p
 }
 

@@ -8,7 +8,6 @@ package decide
 type scheduler struct {
 	*problem
 	in      rows    // by vertex: its predecessors
-	writes  rows    // by transaction: the versions that it installs
 	current []int32 // by key: the latest version that was placed
 	next    []int32 // by key: the first version that has not been placed
 	seen    []bool  // by vertex: it was placed, or waits for others
@@ -28,7 +27,6 @@ const maxCompared = 256
 // scheduleAll returns all vertices in the order that the scheduler finds.
 func (p *problem) scheduleAll(in rows) []int32 {
 	s := &scheduler{problem: p, in: in, current: make([]int32, p.Keys), next: make([]int32, p.Keys), seen: make([]bool, p.vertices), by: make([]int32, 0, p.vertices)}
-	s.writes = newRows(p.Txns, len(p.Versions), func(i int) (int32, int32) { return p.Versions[i].Writer, int32(i) })
 	for v := range p.Versions {
 		if p.Versions[v].Writer == None {
 			s.current[p.Versions[v].Key] = int32(v)

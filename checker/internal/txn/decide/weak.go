@@ -18,7 +18,6 @@ type weakSearch struct {
 	*problem
 	o      *order
 	reads  rows    // by transaction: the versions that it read
-	writes rows    // by transaction: the versions that it wrote
 	sees   rows    // by transaction: the previous transaction of its session, and those whose versions it read
 	before []int32 // by transaction: the previous one in its session, or None
 	until  []int32 // by version: the position of the transaction that overwrote it
@@ -45,7 +44,6 @@ type derived struct {
 func newWeak(p *problem, o *order, stop func() bool) *weakSearch {
 	w := &weakSearch{problem: p, o: o, stop: stop}
 	w.reads = newRows(p.Txns, len(p.Reads), func(i int) (int32, int32) { return p.Reads[i].By, p.Reads[i].Version })
-	w.writes = newRows(p.Txns, len(p.Versions), func(i int) (int32, int32) { return p.Versions[i].Writer, int32(i) })
 	w.until = make([]int32, len(p.Versions))
 	w.version, w.reader = make([]int32, p.Keys), make([]int32, p.Keys)
 	w.before, w.seen = make([]int32, p.Txns), make([]int32, p.Txns)
@@ -55,7 +53,7 @@ func newWeak(p *problem, o *order, stop func() bool) *weakSearch {
 	for _, e := range p.Known {
 		w.before[e.Head.Vertex()] = e.From
 	}
-	seen := slices.Concat(p.Reads, p.Saw)
+	seen := append(slices.Clip(p.Reads), p.Saw...)
 	w.sees = newRows(p.Txns, len(seen)+len(p.Known), func(i int) (int32, int32) {
 		if i >= len(seen) {
 			e := p.Known[i-len(seen)]

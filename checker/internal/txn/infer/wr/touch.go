@@ -2,6 +2,7 @@ package wr
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/capstan-dev/capstan/checker/internal/txn/infer"
 	"github.com/capstan-dev/capstan/checker/internal/txn/txnlog"
@@ -25,7 +26,13 @@ type touch struct {
 	txn, key          int32
 	read, write       int32 // slots, or None
 	readMop, writeMop int32
-	state, stateMop   int32 // the slot that the next read of the transaction must return, and the micro-operation that requires this
+}
+
+// lastUse describes the last micro-operation on a key.
+type lastUse struct {
+	touch int32 // its position, or None
+	slot  int32 // the slot that the next read of the same transaction must return, or None
+	mop   int32
 }
 
 // firstVersion returns the first version of the key that the transaction read
@@ -72,7 +79,7 @@ func indexLog(l *txnlog.Log) (*logIndex, error) {
 		t.versions[k.base].value = txnlog.Nil
 	}
 	t.touches = make([]touch, 0, len(l.Mops))
-	latest := make([]int32, len(l.Keys)) // by key: 1 + its last touch
+	latest := slices.Repeat([]lastUse{{touch: infer.None}}, len(l.Keys))
 	for i := range l.Txns {
 		t.begin[i] = int32(len(t.touches))
 		x := &l.Txns[i]
@@ -89,17 +96,17 @@ func indexLog(l *txnlog.Log) (*logIndex, error) {
 				t.addFailedWrite(int32(i), n, slot)
 				continue
 			}
-			at := latest[m.Key] - 1
-			if at < t.begin[i] {
-				at = int32(len(t.touches))
-				t.touches = append(t.touches, touch{txn: int32(i), key: m.Key, read: infer.None, write: infer.None, readMop: infer.None, writeMop: infer.None, state: infer.None})
-				latest[m.Key] = at + 1
+			last := &latest[m.Key]
+			if last.touch < t.begin[i] {
+				last.touch, last.slot = int32(len(t.touches)), infer.None
+				t.touches = append(t.touches, touch{txn: int32(i), key: m.Key, read: infer.None, write: infer.None, readMop: infer.None, writeMop: infer.None})
 			}
 			if m.Fun == txnlog.Read {
-				t.addRead(at, n, slot)
-			} else if err := t.addWrite(at, n, slot); err != nil {
+				t.addRead(last, n, slot)
+			} else if err := t.addWrite(last.touch, n, slot); err != nil {
 				return nil, err
 			}
+			last.slot, last.mop = slot, n
 		}
 	}
 	t.begin[len(l.Txns)] = int32(len(t.touches))
@@ -126,15 +133,13 @@ func (t *logIndex) addFailedWrite(txn, mop, slot int32) {
 	}
 }
 
-func (t *logIndex) addRead(at, mop, slot int32) {
-	x := &t.touches[at]
-	switch {
-	case x.state == infer.None:
+func (t *logIndex) addRead(last *lastUse, mop, slot int32) {
+	switch x := &t.touches[last.touch]; {
+	case last.slot == infer.None:
 		x.read, x.readMop = slot, mop
-	case x.state != slot:
-		t.inner = append(t.inner, innerRead{at, x.state, x.stateMop, slot, mop})
+	case last.slot != slot:
+		t.inner = append(t.inner, innerRead{last.touch, last.slot, last.mop, slot, mop})
 	}
-	x.state, x.stateMop = slot, mop
 }
 
 func (t *logIndex) addWrite(at, mop, slot int32) error {
@@ -153,7 +158,7 @@ func (t *logIndex) addWrite(at, mop, slot int32) error {
 		v.writer, v.mop = x.txn, mop
 	}
 	v.inner = false
-	x.write, x.writeMop, x.state, x.stateMop = slot, mop, slot, mop
+	x.write, x.writeMop = slot, mop
 	return nil
 }
 

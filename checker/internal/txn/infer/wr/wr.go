@@ -66,7 +66,10 @@ func Infer(l *txnlog.Log, o Options) (*infer.Inference, error) {
 }
 
 func (w *inference) dependencies() infer.Dependencies {
-	w.keys, w.process, w.local = w.byKey(), processes(w.log), make([]int32, len(w.versions))
+	w.keys, w.local = w.byKey(), make([]int32, len(w.versions))
+	if w.options.Sequential {
+		w.process = processes(w.log)
+	}
 	edges, cyclic, open := w.inferEdges()
 	for _, r := range w.inner {
 		if x, writer := &w.touches[r.touch], w.versions[r.slot].writer; writer != infer.None && writer != x.txn {
