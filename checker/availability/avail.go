@@ -38,11 +38,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"time"
 
+	"github.com/capstan-dev/capstan/checker/internal/place"
 	"github.com/capstan-dev/capstan/checker/phase"
 	"github.com/capstan-dev/capstan/history"
 )
@@ -90,7 +90,7 @@ type Report struct {
 const (
 	Before   = phase.Before
 	During   = phase.During
-	Changing = "while faults change"
+	Changing = place.Changing
 	After    = phase.After
 	Whole    = phase.Whole
 )
@@ -100,12 +100,7 @@ type Phase = phase.Phase
 
 // StageAt returns the stage of a time within a phase. The stage is Changing if the
 // fault of the phase was not in force yet, or no longer.
-func StageAt(p Phase, t time.Duration) string {
-	if p.Stage == During && (t < p.Start || t >= p.Stop) {
-		return Changing
-	}
-	return p.Stage
-}
+func StageAt(p Phase, t time.Duration) string { return place.StageAt(&p, t) }
 
 // Counts holds the number of calls with each outcome.
 type Counts struct {
@@ -293,245 +288,17 @@ func MeasureAt(ctx context.Context, h *history.History, o Options) (Report, erro
 	pairs = slices.DeleteFunc(pairs, func(p history.Pair) bool {
 		return p.Invoke.Time > end || p.Complete != nil && p.Complete.NotOffered()
 	})
-	m := newMeter(h, pairs)
-	m.end = end
+	if byTime := func(a, b history.Pair) int { return cmp.Compare(a.Invoke.Time, b.Invoke.Time) }; !slices.IsSortedFunc(pairs, byTime) {
+		slices.SortStableFunc(pairs, byTime)
+	}
+	m := meter{Index: place.NewIndex[map[string]*calls](h), end: end, silences: map[phaseSide]*silenceSearch{}}
 	for i, p := range pairs {
 		if i%4096 == 0 && ctx.Err() != nil {
 			return Report{}, ctx.Err()
 		}
 		m.countCall(p)
 	}
-	r := m.report(pairs)
+	r := m.report()
 	r.Level = o.Level
 	return r, nil
-}
-
-type meter struct {
-	*phase.Timeline
-	end     time.Duration      // of the load; answers that come later end no silence
-	usual   map[nodeOp]float64 // by operation and node: the share of calls that were answered before the first fault
-	rates   map[callScope]*rateCounts
-	totals  map[callScope]*rateCounts // by stage and side
-	nodes   map[NodeRate]*Counts
-	latency map[callScope]*latencySamples
-	overall map[callScope]*latencySamples // by stage and side
-}
-
-type nodeOp struct{ node, f string }
-
-type rateCounts struct {
-	Counts
-	compared int
-	usual    float64
-}
-
-func newMeter(h *history.History, pairs []history.Pair) *meter {
-	m := &meter{Timeline: phase.Divide(h), usual: map[nodeOp]float64{}, rates: map[callScope]*rateCounts{}, totals: map[callScope]*rateCounts{},
-		nodes: map[NodeRate]*Counts{}, latency: map[callScope]*latencySamples{}, overall: map[callScope]*latencySamples{}}
-	if len(m.Windows) == 0 {
-		return m
-	}
-	before := map[nodeOp]*Counts{}
-	for _, p := range pairs {
-		if p.Invoke.Time < m.Phases[0].To {
-			findOrAdd(before, nodeOp{p.Invoke.Node, p.F()}).addCall(p)
-		}
-	}
-	for k, c := range before {
-		m.usual[k] = float64(c.Answered()) / float64(c.Total())
-	}
-	return m
-}
-
-// findOrAdd looks up a key in a map. If the map does not have the key yet,
-// findOrAdd adds it with a zero value.
-func findOrAdd[K comparable, V any](m map[K]*V, k K) *V {
-	v := m[k]
-	if v == nil {
-		v = new(V)
-		m[k] = v
-	}
-	return v
-}
-
-// push is like append, but leaves less garbage behind when a list gets very long.
-func push[T any](list []T, x T) []T {
-	if len(list) == cap(list) {
-		list = append(make([]T, 0, 2*len(list)+8), list...)
-	}
-	return append(list, x)
-}
-
-func (m *meter) countCall(p history.Pair) {
-	i := m.PhaseAt(p.Invoke.Time)
-	in, node, f := m.Phases[i], p.Invoke.Node, p.F()
-	side, stage := m.SideOf(i, node), StageAt(in, p.Invoke.Time)
-	counts := []*rateCounts{findOrAdd(m.totals, callScope{stage, side, f})}
-	if p.Outcome() == history.OK {
-		findOrAdd(m.overall, callScope{stage, side, f}).record(p)
-	}
-	if stage == in.Stage {
-		counts = append(counts, findOrAdd(m.rates, callScope{in.Name, side, f}))
-		if node != "" {
-			findOrAdd(m.nodes, NodeRate{Phase: in.Name, Side: side, Node: node}).addCall(p)
-		}
-		if p.Outcome() == history.OK {
-			findOrAdd(m.latency, callScope{in.Name, "", f}).record(p)
-		}
-	}
-	usual, known := m.usual[nodeOp{node, f}]
-	for _, c := range counts {
-		c.addCall(p)
-		if known && in.Fault > 0 {
-			c.compared++
-			c.usual += usual
-		}
-	}
-}
-
-func (m *meter) report(pairs []history.Pair) Report {
-	order := map[string]int{Whole: -5, Before: -4, During: -3, Changing: -2, After: -1}
-	for i, p := range m.Phases {
-		if _, ok := order[p.Name]; !ok {
-			order[p.Name] = i
-		}
-	}
-	byPhase := func(a, b string) int { return cmp.Compare(order[a], order[b]) }
-	r := Report{Phases: m.Phases, Rates: []Rate{}, Totals: []Rate{}, Nodes: []NodeRate{}, Recovery: []Recovery{}}
-	for _, list := range []struct {
-		from map[callScope]*rateCounts
-		to   *[]Rate
-	}{{m.rates, &r.Rates}, {m.totals, &r.Totals}} {
-		for k, c := range list.from {
-			*list.to = append(*list.to, Rate{k.phase, k.side, k.f, c.Counts, c.compared, math.Round(10*c.usual) / 10})
-		}
-		slices.SortFunc(*list.to, func(a, b Rate) int {
-			return cmp.Or(byPhase(a.Phase, b.Phase), cmp.Compare(a.Side, b.Side), cmp.Compare(a.F, b.F))
-		})
-	}
-	for k, c := range m.nodes {
-		k.Counts = *c
-		r.Nodes = append(r.Nodes, k)
-	}
-	slices.SortFunc(r.Nodes, func(a, b NodeRate) int {
-		return cmp.Or(byPhase(a.Phase, b.Phase), cmp.Compare(a.Node, b.Node))
-	})
-	r.Latency, r.LatencyTotals = latencyRows(m.latency, byPhase), latencyRows(m.overall, byPhase)
-	whole := map[callScope]*latencySamples{}
-	for k, c := range m.overall {
-		all := findOrAdd(whole, callScope{Whole, "", k.f})
-		all.response, all.service = append(all.response, c.response...), append(all.service, c.service...)
-	}
-	r.LatencyOverall = latencyRows(whole, byPhase)
-	r.Silences = m.longestSilences(pairs)
-	r.Outage = m.longestOutage(pairs)
-	return r
-}
-
-func latencyRows(of map[callScope]*latencySamples, byPhase func(a, b string) int) []Latency {
-	out, h := []Latency{}, newHistogram()
-	for k, c := range of {
-		out = append(out, c.latency(k, h))
-	}
-	slices.SortFunc(out, func(a, b Latency) int {
-		return cmp.Or(byPhase(a.Phase, b.Phase), cmp.Compare(a.Side, b.Side), cmp.Compare(a.F, b.F))
-	})
-	return out
-}
-
-// longestSilences returns the longest silence of each phase and side.
-func (m *meter) longestSilences(pairs []history.Pair) []Silence {
-	type scope struct {
-		phase int
-		side  string
-	}
-	moments, ends := map[scope][]moment{}, map[scope]time.Duration{}
-	for _, p := range pairs {
-		i := m.PhaseAt(p.Invoke.Time)
-		in := m.Phases[i]
-		if StageAt(in, p.Invoke.Time) != in.Stage {
-			continue
-		}
-		s := scope{i, m.SideOf(i, p.Invoke.Node)}
-		moments[s] = push(moments[s], moment{at: p.Invoke.Time})
-		end := min(in.To, m.end)
-		if in.Stage == During {
-			end = min(in.Stop, m.end)
-		}
-		if p.Complete != nil && p.Complete.Time <= end {
-			end = p.Complete.Time
-			if p.Answered() {
-				moments[s] = push(moments[s], moment{end, true})
-			}
-		}
-		ends[s] = max(ends[s], end)
-	}
-	out := []Silence{}
-	scopes := slices.SortedFunc(maps.Keys(moments), func(a, b scope) int {
-		return cmp.Or(cmp.Compare(a.phase, b.phase), cmp.Compare(a.side, b.side))
-	})
-	for _, s := range scopes {
-		longest := findSilence(moments[s], ends[s])
-		longest.Phase, longest.Side = m.Phases[s.phase].Name, s.side
-		out = append(out, longest)
-	}
-	return out
-}
-
-// longestOutage returns the longest silence of all clients together.
-func (m *meter) longestOutage(pairs []history.Pair) Silence {
-	if len(pairs) == 0 {
-		return Silence{} // nothing was measured
-	}
-	moments := make([]moment, 0, 2*len(pairs))
-	end := time.Duration(0)
-	for _, p := range pairs {
-		moments = append(moments, moment{at: p.Invoke.Time})
-		end = max(end, p.Invoke.Time)
-		if p.Complete != nil {
-			end = max(end, min(p.Complete.Time, m.end))
-			if p.Answered() && p.Complete.Time <= m.end {
-				moments = append(moments, moment{p.Complete.Time, true})
-			}
-		}
-	}
-	longest := findSilence(moments, end)
-	longest.Phase = Whole
-	return longest
-}
-
-// moment is the time of an invocation or an answer.
-type moment struct {
-	at time.Duration
-	ok bool // the moment is an answer
-}
-
-// findSilence returns the longest time without an answer, with the field Sum
-// set. findSilence sorts `moments`. `end` is the time of the last event.
-func findSilence(moments []moment, end time.Duration) (longest Silence) {
-	slices.SortStableFunc(moments, func(a, b moment) int { return cmp.Compare(a.at, b.at) })
-	from := time.Duration(-1)
-	note := func(to time.Duration) {
-		if from < 0 {
-			return
-		}
-		d := to - from
-		if d >= minSilence {
-			longest.Sum += d
-		}
-		if d > longest.Length {
-			longest.From, longest.Length = from, d
-		}
-	}
-	for _, x := range moments {
-		switch {
-		case x.ok:
-			note(x.at)
-			from = -1
-		case from < 0:
-			from = x.at
-		}
-	}
-	note(end)
-	return longest
 }

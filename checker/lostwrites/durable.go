@@ -23,14 +23,13 @@
 //     crashed update was invoked, and the last fault is healed.
 //   - The final read of a node is the answered read of the key through this node
 //     that began last, if it began after the key was quiet. If the history does
-//     not name nodes, every read after this time is a final read.
+//     not name nodes, each process has a final read.
 //   - The final state of a key is known if there is a final read through each
 //     node in the history. Nodes that refuse reads, for example standbys, need none
 //     (history.Readable).
 //   - An acknowledged write is lost if the final state is known, each final read
 //     lacks the write, and no operation saw it after the last of them began. The
-//     check of the workload set has the same definition, but without nodes, only
-//     the last read of each process is final there.
+//     check of the workload set has the same definition.
 //
 // # Registers
 //
@@ -87,14 +86,14 @@
 package lostwrites
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/capstan-dev/capstan/checker/phase"
+	"github.com/capstan-dev/capstan/checker/internal/place"
+	"github.com/capstan-dev/capstan/checker/internal/versions"
+	"github.com/capstan-dev/capstan/checker/staleness"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/settled"
 )
@@ -162,10 +161,10 @@ type Report struct {
 // resurrected, duplicated or forked. For such a write, the time and the place
 // of the invocation determine the group.
 const (
-	ByPhase = "phase" // before the faults, during them, or after them; "run" if there are none
-	BySide  = "side"
-	ByFault = "fault" // one fault, and the side of the node under this fault
-	ByNode  = "node"
+	ByPhase = place.ByPhase // the stage, as in package availability
+	BySide  = place.BySide  // only while a fault was in force
+	ByFault = place.ByFault // one fault, and the side of the node under this fault
+	ByNode  = place.ByNode
 )
 
 // Group holds the figures for the writes that share a property.
@@ -243,13 +242,15 @@ func Measure(ctx context.Context, h *history.History, o Options) (r Report, ok b
 	if err != nil {
 		return r, false, fmt.Errorf("measure durability: %w", err)
 	}
-	m := newMeter(ctx, t, h, o)
-	for key := range t.Keys {
+	m := &meter{Table: t, ctx: ctx, o: o, places: place.NewIndex[Group](h), nodes: place.Nodes(h), readable: history.Readable(h), healed: settled.Healed(h)}
+	registers := &registerMeter{meter: m, byNode: make([][]versions.Observation, len(m.nodes))}
+	for m.key = range t.Keys {
+		m.quiet = m.healed
 		readable := true
 		if object == Register {
-			m.measureRegister(key)
+			registers.measure()
 		} else {
-			readable = m.measureSet(key)
+			readable = (&setMeter{meter: m}).measure()
 		}
 		if err := ctx.Err(); err != nil || !readable {
 			return r, false, err
@@ -261,219 +262,23 @@ func Measure(ctx context.Context, h *history.History, o Options) (r Report, ok b
 
 // objectOf returns Register or Set, or "" if the history has other operations.
 func objectOf(h *history.History) string {
-	seen := map[string]bool{}
-	last := ""
-	for i := range h.Events {
-		if e := &h.Events[i]; e.Process >= 0 && e.F != last {
-			last = e.F
-			seen[last] = true
-		}
-	}
-	kinds := len(seen)
-	count := func(names ...string) (n int) {
-		for _, f := range names {
-			if seen[f] {
-				n++
-			}
-		}
-		return n
-	}
-	switch {
-	case kinds == 2 && count("add", "read") == 2:
-		return Set
-	case seen["read"] && kinds > 1 && count("read", "write", "cas") == kinds:
+	if staleness.Registers(h) {
 		return Register
 	}
-	return ""
-}
-
-// meter collects the figures of all keys.
-type meter struct {
-	*history.Table
-	ctx      context.Context
-	o        Options
-	timeline *phase.Timeline
-	nodes    []string // sorted; only "" if the history does not name nodes
-	readable []string // the nodes that could be read at the end
-	number   map[string]int32
-	healed   settled.Moment
-	places   []Group // by place, which is a phase and a node, see placeOf
-	r        Report
-}
-
-const (
-	never   = history.Forever
-	noPlace = int32(-1) // the place of a value that no operation in the history wrote
-)
-
-func newMeter(ctx context.Context, t *history.Table, h *history.History, o Options) *meter {
-	m := &meter{Table: t, ctx: ctx, o: o, timeline: phase.Divide(h), number: map[string]int32{}}
-	m.r.Found = []Finding{}
+	adds, reads := false, false
 	for i := range h.Events {
-		e := &h.Events[i]
-		if e.Process < 0 {
-			continue
-		}
-		if _, known := m.number[e.Node]; !known && e.Node != "" {
-			m.number[e.Node] = 0
-			m.nodes = append(m.nodes, e.Node)
-		}
-	}
-	if len(m.nodes) == 0 {
-		m.nodes = []string{""}
-	}
-	slices.Sort(m.nodes)
-	for i, n := range m.nodes {
-		m.number[n] = int32(i)
-	}
-	m.readable, m.healed = history.Readable(h), settled.Healed(h)
-	m.places = make([]Group, len(m.timeline.Phases)*(len(m.nodes)+1))
-	return m
-}
-
-func momentOf(e *history.Event) settled.Moment { return settled.Moment{At: e.Time, Index: e.Index} }
-
-// quietAfter returns when a key is quiet that also has an update which did not fail.
-func quietAfter(quiet settled.Moment, update history.Pair) settled.Moment {
-	if update.Outcome() == history.OK {
-		quiet = settled.Later(quiet, momentOf(update.Complete))
-	}
-	return settled.Later(quiet, momentOf(update.Invoke))
-}
-
-// endOf finds the final ones among the answered reads of a key, and says when the
-// last of them began. opOf returns the call of a read.
-func (m *meter) endOf(key, reads int, opOf func(int) int32, quiet settled.Moment) (end settled.End, last settled.Moment) {
-	all := make([]settled.Read, reads)
-	for i := range all {
-		e := m.Pair(key, int(opOf(i))).Invoke
-		all[i] = settled.Read{Node: e.Node, Process: e.Process, Begun: momentOf(e)}
-		if m.withoutNodes() { // a process may have asked several replicas, so each read counts
-			all[i].Process = i
+		switch e := &h.Events[i]; {
+		case e.Process < 0:
+		case e.F == "add":
+			adds = true
+		case e.F == "read":
+			reads = true
+		default:
+			return ""
 		}
 	}
-	if end = settled.EndOf(all, quiet, m.readable); len(end.Finals) == 0 {
-		return end, settled.Moment{At: never}
+	if adds && reads {
+		return Set
 	}
-	return end, all[end.Finals[len(end.Finals)-1]].Begun
-}
-
-// withoutNodes reports whether the history does not name nodes.
-func (m *meter) withoutNodes() bool { return m.nodes[0] == "" }
-
-// nodeOf returns the number of an event's node. If the event does not name a
-// node of the history, nodeOf returns len(m.nodes). This number stands for an
-// unknown node. The final state of a key does not need a final read through it.
-func (m *meter) nodeOf(e *history.Event) int32 {
-	if n, ok := m.number[e.Node]; ok {
-		return n
-	}
-	return int32(len(m.nodes))
-}
-
-// placeOf returns the place of a write: the phase and the node in which it was
-// acknowledged. If the write was not acknowledged, placeOf returns the phase
-// and the node of its invocation.
-func (m *meter) placeOf(p history.Pair) int32 {
-	at := p.Invoke.Time
-	if p.Outcome() == history.OK {
-		at = p.Complete.Time
-	}
-	return int32(m.timeline.PhaseAt(at)*(len(m.nodes)+1)) + m.nodeOf(p.Invoke)
-}
-
-func (m *meter) groupAt(place int32) *Group {
-	if place == noPlace {
-		return &m.r.All
-	}
-	return &m.places[place]
-}
-
-func (m *meter) phaseNodeSide(place int32) (phaseOf *phase.Phase, node, side string) {
-	in := int(place) / (len(m.nodes) + 1)
-	if n := int(place) % (len(m.nodes) + 1); n < len(m.nodes) {
-		node = m.nodes[n]
-	}
-	return &m.timeline.Phases[in], node, m.timeline.SideOf(in, node)
-}
-
-// wouldKeep reports whether addFinding would keep a finding of this kind and
-// time.
-func (m *meter) wouldKeep(kind string, at time.Duration) bool {
-	n, last := 0, time.Duration(0)
-	for i := range m.r.Found {
-		if f := &m.r.Found[i]; f.Kind == kind {
-			n, last = n+1, f.At
-		}
-	}
-	return n < maxFound || at < last
-}
-
-// addFinding adds a finding. For each kind, it keeps only the earliest
-// findings.
-func (m *meter) addFinding(f Finding, place int32) {
-	if place != noPlace {
-		in, node, side := m.phaseNodeSide(place)
-		f.Phase, f.Node, f.Side = in.Name, node, side
-	}
-	slices.Sort(f.Events)
-	f.Events = slices.Compact(f.Events)
-	rank := map[string]int{Lost: 0, Resurrected: 1, Duplicated: 2, Forked: 3}
-	m.r.Found = append(m.r.Found, f)
-	slices.SortStableFunc(m.r.Found, func(a, b Finding) int {
-		return cmp.Or(cmp.Compare(rank[a.Kind], rank[b.Kind]), cmp.Compare(a.At, b.At))
-	})
-	n, last := 0, 0
-	for i := range m.r.Found {
-		if m.r.Found[i].Kind == f.Kind {
-			n, last = n+1, i
-		}
-	}
-	if n > maxFound {
-		m.r.Found = slices.Delete(m.r.Found, last, last+1)
-	}
-}
-
-type scope struct{ by, name string }
-
-func (m *meter) report() Report {
-	m.r.Lost.Sort()
-	m.r.Unseen.Sort()
-	groups := map[scope]*Group{}
-	into := func(by, name string, g *Group) {
-		if groups[scope{by, name}] == nil {
-			groups[scope{by, name}] = &Group{By: by, Name: name}
-		}
-		groups[scope{by, name}].addCounts(g)
-	}
-	faults := map[string]int{}
-	for i := range m.places {
-		g := &m.places[i]
-		if *g == (Group{}) {
-			continue
-		}
-		in, node, side := m.phaseNodeSide(int32(i))
-		m.r.All.addCounts(g)
-		into(ByPhase, in.Stage, g)
-		if in.Stage == phase.During {
-			name := in.Name + ", " + side
-			faults[name] = i
-			into(BySide, side, g)
-			into(ByFault, name, g)
-		}
-		if node != "" {
-			into(ByNode, node, g)
-		}
-	}
-	m.r.Groups = []Group{}
-	for _, g := range groups {
-		m.r.Groups = append(m.r.Groups, *g)
-	}
-	by := map[string]int{ByPhase: 0, BySide: 1, ByFault: 2, ByNode: 3}
-	stages := map[string]int{phase.Before: 1, phase.During: 2, phase.After: 3}
-	slices.SortFunc(m.r.Groups, func(a, b Group) int {
-		return cmp.Or(cmp.Compare(by[a.By], by[b.By]), cmp.Compare(stages[a.Name], stages[b.Name]),
-			cmp.Compare(faults[a.Name], faults[b.Name]), cmp.Compare(a.Name, b.Name))
-	})
-	return m.r
+	return ""
 }

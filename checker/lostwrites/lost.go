@@ -8,21 +8,27 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capstan-dev/capstan/checker"
+	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/settled"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
-// findLost finds the acknowledged writes of a key that were lost. A final read
+func (v *version) isAcknowledged() bool { return v.Sets == 1 && v.ack < never }
+
+// findLost finds the acknowledged writes of a register that were lost. A final read
 // holds a write unless it returned an older value.
-func (m *meter) findLost(k *registerHistory) {
-	if !slices.ContainsFunc(k.versions, func(v version) bool { return v.Sets == 1 && v.ack < never }) {
+func (k *registerMeter) findLost() {
+	if !slices.ContainsFunc(k.versions, func(v version) bool { return v.isAcknowledged() }) {
 		return
 	}
-	// Registers go by times alone, so a final read must have begun at a later time.
-	from := sort.Search(len(k.observations), func(i int) bool { return k.observations[i].Begin > k.quiet.At })
-	reads := slices.DeleteFunc(slices.Clone(k.observations[from:]), func(l observation) bool { return l.CAS })
-	end, last := m.endOf(k.key, len(reads), func(i int) int32 { return reads[i].Op }, k.quiet)
-	var finals []observation
+	var reads, finals []observation
+	var ops []int32
+	for _, l := range k.observations[k.firstAfter(k.quiet.At):] { // registers go by times alone
+		if !l.CAS {
+			reads, ops = append(reads, l), append(ops, l.Op)
+		}
+	}
+	end, last := k.endOf(ops)
 	var visible []time.Duration // of the values of the final reads, if they are single
 	returned := map[int32]bool{}
 	for _, i := range end.Finals {
@@ -33,254 +39,163 @@ func (m *meter) findLost(k *registerHistory) {
 	}
 	slices.Sort(visible)
 	known := end.IsKnown() && len(visible) == len(finals)
-	if !known {
-		m.r.Unsettled++
+	k.countKey(known)
+	var line lineage
+	if known && len(returned) == 1 {
+		line = k.lineageOf(finals[0].Value)
 	}
-	line := k.casLineage(finals, known)
-	hint := k.findMissedValues()
+	k.prepareMissed()
 	for i := range k.versions {
 		v := &k.versions[i]
-		if v.Sets != 1 || v.ack == never {
+		if !v.isAcknowledged() {
 			continue
 		}
 		older, _ := slices.BinarySearch(visible, v.Call)
-		link, jumped := line.replacedOlder(v)
-		switch {
-		case !returned[int32(i)] && end.FateOf(len(finals)-older, v.last >= last.At) == settled.Lost:
-			m.recordLoss(k, v, int32(i), func() (string, []int32) { return m.describeFinalReads(k, m.listFinals(reads, finals)) })
-			continue
-		case jumped && !line.has[int32(i)]:
-			m.recordLoss(k, v, int32(i), func() (string, []int32) { return m.describeLineage(k, link, finals[0]) })
-			continue
-		case !returned[int32(i)] && older > 0, hint.wasMissed(k, v, int32(i)):
-			m.groupAt(v.place).Possible.Lost++
+		isLost := true
+		if !returned[v.value] && end.FateOf(len(finals)-older, v.last >= last.At) == settled.Lost {
+			k.count(lost, &v.write, func() (string, []int32) { return k.describeFinalReads(reads, finals) })
+		} else if cas := line.ignoring(v); cas != nil {
+			k.count(lost, &v.write, func() (string, []int32) { return k.describeLineage(cas, finals[0]) })
+		} else if isLost = false; !returned[v.value] && older > 0 || k.wasMissed(v) {
+			k.count(lost, &v.write, nil)
 		}
-		if v.last < 0 {
-			m.r.Unseen = append(m.r.Unseen, m.Pair(k.key, int(v.op)).Invoke.Index)
-		}
+		k.countAcknowledged(&v.write, v.last >= 0, isLost)
 	}
 }
 
-// lineage holds the cas operations that led to the final value.
+// firstAfter returns the position of the first observation that began after a time.
+func (k *registerMeter) firstAfter(t time.Duration) int {
+	return sort.Search(len(k.observations), func(i int) bool { return k.observations[i].Begin > t })
+}
+
+// lineage holds the cas operations that led to a value, in the order of their invocations.
 type lineage struct {
-	// The field links lists these cas operations in the order of their
-	// invocations.
 	links []link
-	has   map[int32]bool
+	has   map[int32]bool // the values on the way
 }
 
 type link struct {
-	value, from     int32
-	call, visibleAt time.Duration // when the cas was invoked, and when the value that it replaced was certainly written
-	best            int           // the link with the smallest visibleAt, of this one and the later ones
+	call time.Duration
+	// Of this cas and the later ones, the one that wrote `to` replaced the value that was
+	// visible first, which is `from`.
+	from, to *version
 }
 
-// casLineage returns the cas operations that led to the value which all final
-// reads returned.
-func (k *registerHistory) casLineage(finals []observation, known bool) lineage {
+func (k *registerMeter) lineageOf(n int32) lineage {
 	l := lineage{has: map[int32]bool{}}
-	if !known || slices.ContainsFunc(finals, func(x observation) bool { return x.Value != finals[0].Value }) {
-		return l
-	}
-	for n := finals[0].Value; !l.has[n]; {
+	for ; !l.has[n]; n = k.versions[n].From {
 		l.has[n] = true
 		v := &k.versions[n]
 		if !v.IsSingle() || v.From < 0 || !k.versions[v.From].IsSingle() {
 			break
 		}
-		l.links = append(l.links, link{value: n, from: v.From, call: v.Call, visibleAt: k.versions[v.From].VisibleAt})
-		n = v.From
+		l.links = append(l.links, link{v.Call, &k.versions[v.From], v})
 	}
 	slices.SortFunc(l.links, func(a, b link) int { return cmp.Compare(a.call, b.call) })
-	for i := len(l.links) - 1; i >= 0; i-- {
-		l.links[i].best = i
-		if i+1 < len(l.links) {
-			if b := l.links[i+1].best; l.links[b].visibleAt < l.links[i].visibleAt {
-				l.links[i].best = b
-			}
+	for i := len(l.links) - 2; i >= 0; i-- {
+		if x, next := &l.links[i], l.links[i+1]; next.from.VisibleAt < x.from.VisibleAt {
+			x.from, x.to = next.from, next.to
 		}
 	}
 	return l
 }
 
-// replacedOlder returns a cas that should have found v or a newer value, but
-// replaced an older one. This cas was invoked after v was acknowledged.
-func (l *lineage) replacedOlder(v *version) (link, bool) {
-	i, _ := slices.BinarySearchFunc(l.links, v.ack, func(x link, ack time.Duration) int { return cmp.Compare(x.call, ack+1) })
-	if i == len(l.links) {
-		return link{}, false
+// ignoring returns the value of a cas that was invoked after v was acknowledged, but
+// replaced an older value. It returns nil if there is none, or if v is in the lineage.
+func (l *lineage) ignoring(v *version) *version {
+	i := sort.Search(len(l.links), func(i int) bool { return l.links[i].call > v.ack })
+	if i == len(l.links) || l.has[v.value] || !l.links[i].from.OlderThan(&v.Version) {
+		return nil
 	}
-	x := l.links[l.links[i].best]
-	return x, x.visibleAt < v.Call
+	return l.links[i].to
 }
 
-// missedValueSearch is a search for operations that had to return or find a
-// value, but did not.
+// missedValueSearch finds operations that had to return or find a value, but did not. It
+// uses only observations of single values that did not end before their write was invoked.
 type missedValueSearch struct {
-	updates      []update        // sorted by visibleAt
-	first        []earliestCalls // by update: the earliest invocations among this one and the later ones
-	observations []observation   // reads of values that were written once, sorted by begin; without reads that returned before the write was invoked
-	end          []time.Duration
-	older        []time.Duration // the smallest visibleAt of a value that this cas or a later one replaced
+	// By observation, for this one and the later ones: their earliest end, and the earliest
+	// time when a value was visible that a cas among them replaced.
+	end, replaced []time.Duration
+	// By write: the latest time when this one or an earlier one became visible.
+	visible []time.Duration
 }
 
-// earliestCalls holds two updates with different values: the ones that were
-// invoked first.
-type earliestCalls struct {
-	call  [2]time.Duration
-	value int32 // the value of the update that was invoked first
-}
-
-func (t *earliestCalls) add(call time.Duration, value int32) {
-	switch {
-	case call < t.call[0]:
-		if value != t.value {
-			t.call[1] = t.call[0]
-		}
-		t.call[0], t.value = call, value
-	case value != t.value:
-		t.call[1] = min(t.call[1], call)
-	}
-}
-
-// earliestExcept returns the time of the earliest invocation of an update with
-// another value than v.
-func (t *earliestCalls) earliestExcept(v int32) time.Duration {
-	if t.value == v {
-		return t.call[1]
-	}
-	return t.call[0]
-}
-
-func (k *registerHistory) findMissedValues() missedValueSearch {
-	m := missedValueSearch{updates: slices.Clone(k.updates)}
-	slices.SortFunc(m.updates, func(a, b update) int { return cmp.Compare(a.visibleAt, b.visibleAt) })
-	m.first = make([]earliestCalls, len(m.updates)+1)
-	m.first[len(m.updates)] = earliestCalls{[2]time.Duration{never, never}, -1}
-	for i := len(m.updates) - 1; i >= 0; i-- {
-		m.first[i] = m.first[i+1]
-		m.first[i].add(m.updates[i].call, m.updates[i].value)
-	}
-	for _, l := range k.observations {
+func (k *registerMeter) prepareMissed() {
+	s, n := &k.missed, len(k.observations)
+	s.end, s.replaced, s.visible = slices.Grow(s.end[:0], n+1)[:n+1], slices.Grow(s.replaced[:0], n+1)[:n+1], s.visible[:0]
+	s.end[n], s.replaced[n] = never, never
+	for i, l := range slices.Backward(k.observations) {
+		s.end[i], s.replaced[i] = s.end[i+1], s.replaced[i+1]
 		if v := &k.versions[l.Value]; v.IsSingle() && v.Call <= l.End {
-			m.observations = append(m.observations, l)
+			if s.end[i] = min(s.end[i], l.End); l.CAS {
+				s.replaced[i] = min(s.replaced[i], v.VisibleAt)
+			}
 		}
 	}
-	slices.SortFunc(m.observations, func(a, b observation) int { return cmp.Compare(a.Begin, b.Begin) })
-	m.end = make([]time.Duration, len(m.observations)+1)
-	m.older = make([]time.Duration, len(m.observations)+1)
-	m.end[len(m.observations)], m.older[len(m.observations)] = never, never
-	for i := len(m.observations) - 1; i >= 0; i-- {
-		l := m.observations[i]
-		m.end[i], m.older[i] = min(m.end[i+1], l.End), m.older[i+1]
-		if l.CAS {
-			m.older[i] = min(m.older[i], k.versions[l.Value].VisibleAt)
-		}
+	latest := -never
+	for i := range k.writes {
+		latest = max(latest, k.visibleAt(i))
+		s.visible = append(s.visible, latest)
 	}
-	return m
 }
 
-// wasMissed reports whether the value v was possibly lost. A value was possibly
-// lost if a read or a cas did not see it, although this read or cas came after
-// all operations that returned or found the value. The package comment has the
-// exact conditions.
-func (m *missedValueSearch) wasMissed(k *registerHistory, v *version, n int32) bool {
-	after := max(v.ack, v.last)
-	from, _ := slices.BinarySearchFunc(m.observations, after, func(l observation, t time.Duration) int { return cmp.Compare(l.Begin, t+1) })
-	if m.older[from] < v.Call {
+// visibleAt returns when one of the writes had certainly taken effect.
+func (k *registerMeter) visibleAt(write int) time.Duration {
+	w := k.writes[write]
+	if v := &k.versions[w.Value]; v.IsSingle() {
+		return v.VisibleAt
+	}
+	if p := k.call(w.Op); p.Outcome() == history.OK {
+		return p.Complete.Time
+	}
+	return never
+}
+
+// wasMissed reports whether a read or a cas did not see v, although it came after all
+// operations that did. The package comment has the exact conditions, as "possibly lost".
+func (k *registerMeter) wasMissed(v *version) bool {
+	from := k.firstAfter(max(v.ack, v.last))
+	if k.missed.replaced[from] < v.Call {
 		return true
 	}
-	i, _ := slices.BinarySearchFunc(m.updates, v.Call, func(u update, t time.Duration) int { return cmp.Compare(u.visibleAt, t) })
-	return m.end[from] < m.first[i].earliestExcept(n)
-}
-
-// recordLoss counts a lost write. Only the earliest losses get an explanation.
-func (m *meter) recordLoss(k *registerHistory, v *version, n int32, why func() (string, []int32)) {
-	m.groupAt(v.place).Lost++
-	m.r.Lost = append(m.r.Lost, m.Pair(k.key, int(v.op)).Invoke.Index)
-	if !m.wouldKeep(Lost, v.ack) {
-		return
-	}
-	p := m.Pair(k.key, int(v.op))
-	text, ops := why()
-	m.addFinding(Finding{Kind: Lost, Key: m.Keys[k.key], Value: k.names.Text(n), At: v.ack,
-		Events: m.eventIndexes(k.key, append(ops, v.op)),
-		Text:   fmt.Sprintf("the %s of %s by %s was acknowledged at %s and is lost: %s", p.F(), k.names.Text(n), checker.DescribeProcess(p.Invoke), checker.FormatTime(v.ack), text),
-	}, v.place)
-}
-
-// maxListed is the maximum number of final reads that a witness lists.
-const maxListed = 9
-
-// listFinals returns the last final read of each node, or of each value if there are
-// no nodes, in the order in which these were first read after the key was quiet.
-func (m *meter) listFinals(reads, finals []observation) (list []observation) {
-	of := func(l observation) int32 {
-		if m.withoutNodes() {
-			return l.Value
+	for i, _ := slices.BinarySearch(k.missed.visible, v.Call); i < len(k.writes); i++ {
+		if w := k.writes[i]; w.Value != v.value && k.visibleAt(i) >= v.Call { // the first that may have replaced v
+			return k.missed.end[from] < k.call(w.Op).Invoke.Time
 		}
-		return l.node
 	}
-	last := map[int32]observation{}
+	return k.missed.end[from] < never
+}
+
+// describeFinalReads lists the last final read of each node, or of each value if there are
+// no nodes, in the order in which these were first read after the key was quiet. It also
+// returns the operations that prove that their values are older.
+func (k *registerMeter) describeFinalReads(reads, finals []observation) (string, []int32) {
+	of := func(l observation) string {
+		if len(k.nodes) == 0 {
+			return k.names.Text(l.Value)
+		}
+		return k.call(l.Op).Invoke.Node
+	}
+	last := map[string]observation{}
 	for _, l := range finals {
 		last[of(l)] = l
 	}
-	for _, l := range reads {
-		if final, waiting := last[of(l)]; waiting {
-			list = append(list, final)
-			delete(last, of(l))
-		}
-	}
-	return list
-}
-
-// describeFinalReads lists the values that the final reads returned instead of
-// the lost value. describeFinalReads also returns the operations that prove
-// that these values are older.
-func (m *meter) describeFinalReads(k *registerHistory, finals []observation) (string, []int32) {
 	var parts []string
 	var ops []int32
-	for _, l := range finals[:min(len(finals), maxListed)] {
-		ops = append(ops, l.Op, k.versions[l.Value].op, k.firstWitness(l.Value))
-		e := m.Pair(k.key, int(l.Op)).Invoke
-		parts = append(parts, fmt.Sprintf("%s to %s at %s", k.names.Text(l.Value), checker.DescribeProcess(e), checker.FormatTime(l.End)))
-	}
-	return fmt.Sprintf("after the cluster had settled, every node still returned an older value: %s", strings.Join(parts, ", ")), ops
-}
-
-func (m *meter) describeLineage(k *registerHistory, x link, final observation) (string, []int32) {
-	v := &k.versions[x.value]
-	e := m.Pair(k.key, int(v.op)).Invoke
-	ops := []int32{v.op, final.Op, k.firstWitness(x.value), k.firstWitness(x.from), k.versions[x.from].op}
-	return fmt.Sprintf("the compare-and-set from %s to %s by %s, invoked at %s, replaced an older value; it led to %s, which the last reads returned",
-		k.names.Text(x.from), k.names.Text(x.value), checker.DescribeProcess(e), checker.FormatTime(v.Call), k.names.Text(final.Value)), ops
-}
-
-// firstWitness returns the operation that ended first, of those that wrote,
-// returned or found a value.
-func (k *registerHistory) firstWitness(n int32) int32 {
-	v := &k.versions[n]
-	for _, l := range k.observations {
-		if l.Value == n && l.End == v.VisibleAt {
-			return l.Op
+	for _, read := range reads {
+		if l, waiting := last[of(read)]; waiting && len(parts) < maxListed {
+			delete(last, of(read))
+			v := &k.versions[l.Value]
+			ops = append(ops, l.Op, v.op, k.firstWitness(v))
+			parts = append(parts, fmt.Sprintf("%s to %s at %s", k.names.Text(l.Value), k.who(l.Op), words.Time(l.End)))
 		}
 	}
-	return v.op
+	return "after the cluster had settled, every node still returned an older value: " + strings.Join(parts, ", "), ops
 }
 
-// eventIndexes returns the indexes of the events of some calls. eventIndexes
-// skips the number -1, which means that there is no call.
-func (m *meter) eventIndexes(key int, ops []int32) []int {
-	var out []int
-	for _, op := range ops {
-		if op < 0 {
-			continue
-		}
-		p := m.Pair(key, int(op))
-		out = append(out, p.Invoke.Index)
-		if p.Complete != nil {
-			out = append(out, p.Complete.Index)
-		}
-	}
-	return out
+func (k *registerMeter) describeLineage(to *version, final observation) (string, []int32) {
+	from := &k.versions[to.From]
+	text := fmt.Sprintf("the compare-and-set from %s to %s by %s, invoked at %s, replaced an older value; it led to %s, which the last reads returned",
+		k.names.Text(from.value), k.names.Text(to.value), k.who(to.op), words.Time(to.Call), k.names.Text(final.Value))
+	return text, []int32{to.op, final.Op, k.firstWitness(to), k.firstWitness(from), from.op}
 }

@@ -1,115 +1,84 @@
 package lostwrites
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/capstan-dev/capstan/checker/internal/versions"
-	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/settled"
 )
 
-type observation struct {
-	versions.Observation
-	node int32
-}
+type observation = versions.Observation
 
-// version holds the known facts about one value of a key.
+// version holds the known facts about one value of a register.
 type version struct {
 	versions.Version
-	ack           time.Duration // when its write was acknowledged, or never
-	last          time.Duration // when the last operation that returned or found the value ended; -1 if there is no such operation
-	op            int32         // index of its write, or -1
-	replacements  int32         // number of cas that took effect and replaced it
-	by            [2]int32      // the first two of these cas
-	place         int32
-	isResurrected bool // certainly resurrected
-	isDuplicated  bool // certainly duplicated
+	write
+	last time.Duration // when the last operation that returned or found the value ended, or -1
+	by   []int32       // the values of the cas operations that certainly replaced it
+	seen seenTimes
 }
 
-// update is one operation that may have changed the register.
-type update struct {
-	value           int32
-	call, visibleAt time.Duration
-}
-
-// registerHistory holds the values and operations of one register.
-type registerHistory struct {
-	key          int
-	names        *jsonvalue.Names
+// registerMeter measures one register after the other, and reuses its lists.
+type registerMeter struct {
+	*meter
 	versions     []version
 	observations []observation // sorted by Begin
-	updates      []update
-	quiet        settled.Moment
+	writes       []versions.Write
+
+	byNode [][]observation
+	newer  []observation
+	missed missedValueSearch
 }
 
-func (m *meter) measureRegister(key int) {
-	r := versions.Read(m.ctx, m.Table, key, m.o.Init, m.o.IgnoreNilReads)
-	k := &registerHistory{key: key, names: r.Names, quiet: m.healed,
-		versions: make([]version, len(r.Versions)), observations: make([]observation, len(r.Observations)), updates: make([]update, 0, len(r.Writes))}
-	for n, v := range r.Versions {
-		k.versions[n] = version{Version: v, ack: never, last: -1, op: -1, place: noPlace}
+func (k *registerMeter) measure() {
+	r := versions.Read(k.ctx, k.Table, k.key, k.o.Init, k.o.IgnoreNilReads)
+	if k.ctx.Err() != nil {
+		return
 	}
-	for i, l := range r.Observations {
-		k.observations[i] = observation{l, m.nodeOf(m.Pair(key, int(l.Op)).Invoke)}
+	k.names, k.observations, k.writes, k.versions = r.Names, r.Observations, r.Writes, k.versions[:0]
+	for n, v := range r.Versions {
+		k.versions = append(k.versions, version{Version: v, write: unwritten(n), last: -1})
+		if v.Sets > 1 {
+			k.r.Ambiguous++
+		}
+	}
+	for _, l := range r.Observations {
 		k.versions[l.Value].last = max(k.versions[l.Value].last, l.End)
 	}
 	for _, w := range r.Writes {
-		m.recordWrite(k, w)
-	}
-	if m.ctx.Err() != nil || m.countAcknowledged(k) == 0 {
-		return
-	}
-	m.findLost(k)
-	m.findForked(k)
-	m.findReturned(k)
-}
-
-func (m *meter) recordWrite(k *registerHistory, w versions.Write) {
-	p, v := m.Pair(k.key, int(w.Op)), &k.versions[w.Value]
-	v.op, v.place, k.quiet = w.Op, m.placeOf(p), quietAfter(k.quiet, p)
-	u := update{w.Value, p.Invoke.Time, never}
-	if p.Outcome() == history.OK {
-		u.visibleAt, v.ack = p.Complete.Time, min(v.ack, p.Complete.Time)
-	}
-	if v.IsSingle() {
-		u.visibleAt = v.VisibleAt
-	}
-	k.updates = append(k.updates, u)
-	if v.From >= 0 && v.IsSingle() { // a crashed cas took effect if its value was returned or found
-		old := &k.versions[v.From]
-		if old.replacements < 2 {
-			old.by[old.replacements] = w.Value
+		v := &k.versions[w.Value]
+		if k.addUpdate(&v.write, w.Op); v.ack == never {
+			v.at = v.VisibleAt
 		}
-		old.replacements++
+		if v.From >= 0 && v.IsSingle() { // a crashed cas took effect if its value was returned or found
+			k.versions[v.From].by = append(k.versions[v.From].by, w.Value)
+		}
 	}
+	k.findLost()
+	k.findForked()
+	k.findReturned()
 }
 
-// countAcknowledged counts the acknowledged writes of the key.
-// countAcknowledged returns the number of values that were certainly written,
-// and written only once.
-func (m *meter) countAcknowledged(k *registerHistory) int {
-	acked, some := 0, 0
+// findForked counts the values that were replaced by two cas operations.
+func (k *registerMeter) findForked() {
 	for i := range k.versions {
-		v := &k.versions[i]
-		switch {
-		case v.Sets > 1:
-			m.r.Ambiguous++
-			continue
-		case v.IsSingle():
-			some++
-		}
-		if v.Sets == 1 && v.ack < never {
-			acked++
-			g := m.groupAt(v.place)
-			g.Acknowledged++
-			if v.last >= 0 {
-				g.Seen++
-			}
+		if v := &k.versions[i]; v.IsSingle() && len(v.by) > 1 {
+			a, b := &k.versions[v.by[0]], &k.versions[v.by[1]]
+			k.count(forked, &v.write, func() (string, []int32) {
+				text := fmt.Sprintf("%s was written once, but two compare-and-sets replaced it, %s and %s", k.names.Text(v.value), k.describeWrite(&a.write), k.describeWrite(&b.write))
+				return text, []int32{a.op, b.op, k.firstWitness(a), k.firstWitness(b)}
+			})
 		}
 	}
-	if acked > 0 {
-		m.r.Keys++
+}
+
+// firstWitness returns the operation that ended first, of those that wrote,
+// returned or found a value.
+func (k *registerMeter) firstWitness(v *version) int32 {
+	for _, l := range k.observations {
+		if l.Value == v.value && l.End == v.VisibleAt {
+			return l.Op
+		}
 	}
-	return some
+	return v.op
 }

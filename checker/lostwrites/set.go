@@ -6,87 +6,74 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
-	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
 	"github.com/capstan-dev/capstan/internal/settled"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // element holds the known facts about one element of a set.
 type element struct {
-	ack              time.Duration // when it was first acknowledged, or never
-	op               int32         // the add that was acknowledged first; any other add if none was acknowledged; -1 if there is none
-	read             int32         // the first read that returned it, or -1
-	stamp            int32         // the last read in which it was counted
-	next             int32         // the element that followed it in the last read, or -1
-	text             json.RawMessage
-	seen             settled.Moment // when the last read with the element returned
-	in               int32          // number of final reads that returned the element
-	place            int32
-	isResurrected    bool
-	maybeResurrected bool // possibly resurrected
-	isDuplicated     bool
+	write
+	text  json.RawMessage
+	first *reading       // the first read that returned it, or nil
+	last  *reading       // the last read in which it was counted
+	seen  settled.Moment // when the last read with the element returned
+	next  int32          // the element that followed it in the last read, or -1
+	held  int32          // number of final reads that returned it
 }
 
 // reading is one answered read of a set.
 type reading struct {
 	op         int32
-	node       int32
 	begin, end time.Duration
 	has        []int32
 }
 
-// setHistory holds the elements and reads of one set.
-type setHistory struct {
-	key      int
-	names    *jsonvalue.Names
+// setMeter measures one set.
+type setMeter struct {
+	*meter
 	elements []element
-	reads    []reading // sorted by end
-	quiet    settled.Moment
+	reads    []*reading // sorted by end
 }
 
-// measureSet measures one key. measureSet returns false if the reads did not
-// return lists, or if the time is up.
-func (m *meter) measureSet(key int) bool {
-	b := &setHistory{key: key, names: jsonvalue.NewNames(), quiet: m.healed, elements: make([]element, 0, m.Len(key)+1)}
-	for i := range m.Len(key) {
-		p := m.Pair(key, i)
-		if p.F() == "add" {
-			m.recordAdd(b, int32(i), p)
-			continue
+// measure returns false if the reads did not return lists, or if the time is up.
+func (b *setMeter) measure() bool {
+	b.names, b.elements = jsonvalue.NewNames(), make([]element, 0, b.Len(b.key)+1)
+	size := 0 // of the previous read
+	for op := range int32(b.Len(b.key)) {
+		switch p := b.call(op); {
+		case p.Outcome() == history.Fail:
+		case p.F() == "add":
+			n := b.elementOf(b.Value(b.key, p.Invoke))
+			b.addUpdate(&b.elements[n].write, op)
+		case p.Outcome() == history.OK && !jsonvalue.IsNull(b.Value(b.key, p.Complete)):
+			r, last := &reading{op, p.Invoke.Time, p.Complete.Time, make([]int32, 0, size*9/8)}, int32(-1)
+			isList := jsonvalue.Elements(b.Value(b.key, p.Complete), func(v json.RawMessage) {
+				last = b.elementAfter(last, v)
+				r.has = append(r.has, last)
+			})
+			if !isList || b.ctx.Err() != nil {
+				return false
+			}
+			b.reads, size = append(b.reads, r), len(r.has)
 		}
-		if p.Outcome() != history.OK || jsonvalue.IsNull(m.Value(key, p.Complete)) {
-			continue
-		}
-		has := 0 // an estimate: a little more than the previous read returned
-		if len(b.reads) > 0 {
-			has = len(b.reads[len(b.reads)-1].has) * 9 / 8
-		}
-		r := reading{has: make([]int32, 0, has), op: int32(i), node: m.nodeOf(p.Invoke), begin: p.Invoke.Time, end: p.Complete.Time}
-		last := int32(-1)
-		ok := jsonvalue.Elements(m.Value(key, p.Complete), func(v json.RawMessage) {
-			last = b.elementAfter(last, v)
-			r.has = append(r.has, last)
-		})
-		if !ok || m.ctx.Err() != nil {
-			return false
-		}
-		b.reads = append(b.reads, r)
 	}
-	slices.SortStableFunc(b.reads, func(x, y reading) int { return cmp.Compare(x.end, y.end) })
-	m.indexMembers(b)
-	m.findLostElements(b)
-	m.findReappeared(b)
-	return m.ctx.Err() == nil
+	slices.SortStableFunc(b.reads, func(x, y *reading) int { return cmp.Compare(x.end, y.end) })
+	b.findDuplicated()
+	b.findLost()
+	b.findReappeared()
+	return b.ctx.Err() == nil
 }
 
-func (b *setHistory) elementOf(v json.RawMessage) int32 {
+func (b *setMeter) elementOf(v json.RawMessage) int32 {
 	n := b.names.NumberOf(v)
 	for int(n) >= len(b.elements) {
-		b.elements = append(b.elements, element{ack: never, op: -1, read: -1, stamp: -1, next: -1, place: noPlace})
+		b.elements = append(b.elements, element{write: unwritten(len(b.elements)), next: -1})
 	}
 	if b.elements[n].text == nil {
 		b.elements[n].text = v
@@ -98,7 +85,7 @@ func (b *setHistory) elementOf(v json.RawMessage) int32 {
 // `last` in a read. Most reads return nearly the same list as the previous
 // read. So elementAfter first looks at the element that followed `last` in the
 // previous read.
-func (b *setHistory) elementAfter(last int32, v json.RawMessage) int32 {
+func (b *setMeter) elementAfter(last int32, v json.RawMessage) int32 {
 	if last < 0 {
 		return b.elementOf(v)
 	}
@@ -110,159 +97,85 @@ func (b *setHistory) elementAfter(last int32, v json.RawMessage) int32 {
 	return n
 }
 
-func (m *meter) recordAdd(b *setHistory, op int32, p history.Pair) {
-	if p.Outcome() == history.Fail {
-		return
-	}
-	e := &b.elements[b.elementOf(m.Value(b.key, p.Invoke))]
-	b.quiet = quietAfter(b.quiet, p)
-	done := never
-	if p.Outcome() == history.OK {
-		done = p.Complete.Time
-	}
-	if e.op < 0 || done < e.ack {
-		e.op, e.ack, e.place = op, done, m.placeOf(p)
-	}
-}
-
-// indexMembers finds the first read of each element, and the elements that a
-// read returned several times.
-func (m *meter) indexMembers(b *setHistory) {
-	for i := range b.reads {
-		r := &b.reads[i]
-		returned := momentOf(m.Pair(b.key, int(r.op)).Complete)
-		for _, n := range r.has {
+// findDuplicated also notes when each element was read. Afterwards, each element occurs
+// only once in a read.
+func (b *setMeter) findDuplicated() {
+	for _, r := range b.reads {
+		returned := settled.MomentOf(b.call(r.op).Complete)
+		r.has = slices.DeleteFunc(r.has, func(n int32) bool {
 			e := &b.elements[n]
-			e.seen = settled.Later(e.seen, returned)
-			if e.stamp == int32(i) {
-				m.recordDuplicatedElement(b, n, r)
-				continue
+			again := e.last == r
+			if e.first, e.last, e.seen = cmp.Or(e.first, r), r, settled.Later(e.seen, returned); again {
+				b.count(duplicated, &e.write, func() (string, []int32) {
+					return fmt.Sprintf("element %s is more than once in the read of %s", b.names.Text(n), b.describeRead(r)), []int32{e.first.op, r.op}
+				})
 			}
-			e.stamp = int32(i)
-			if e.read < 0 {
-				e.read = int32(i)
-			}
-		}
-		// From here on, each element occurs only once in a read.
-		r.has = b.removeRepeats(r.has, int32(i))
+			return again
+		})
 	}
 }
 
-// removeRepeats removes repeated elements from read i. Before the call, the
-// stamps of these elements must be i. After the call, these stamps are -1.
-func (b *setHistory) removeRepeats(has []int32, i int32) []int32 {
-	return slices.DeleteFunc(has, func(n int32) bool {
-		e := &b.elements[n]
-		again := e.stamp != i
-		e.stamp = -1
-		return again
-	})
-}
+func (b *setMeter) describeRead(r *reading) string { return b.who(r.op) + " at " + words.Time(r.end) }
 
-func (m *meter) recordDuplicatedElement(b *setHistory, n int32, r *reading) {
-	e := &b.elements[n]
-	if e.isDuplicated {
+// findLost finds acknowledged elements that are missing in some final read.
+func (b *setMeter) findLost() {
+	if !slices.ContainsFunc(b.elements, func(e element) bool { return e.ack < never }) {
 		return
 	}
-	e.isDuplicated = true
-	m.groupAt(e.place).Duplicated++
-	m.recordElementFinding(b, n, Duplicated, []int32{r.op}, func() string {
-		return fmt.Sprintf("element %s is more than once in the read of %s at %s", b.names.Text(n), m.describeReader(b, r), checker.FormatTime(r.end))
-	})
-}
-
-// findLostElements finds acknowledged elements that are missing in some final
-// read.
-func (m *meter) findLostElements(b *setHistory) {
-	end, last := m.endOf(b.key, len(b.reads), func(i int) int32 { return b.reads[i].op }, b.quiet)
-	var finals []*reading
+	var ops []int32
+	for _, r := range b.reads {
+		ops = append(ops, r.op)
+	}
+	end, last := b.endOf(ops)
+	b.countKey(end.IsKnown())
 	for _, i := range end.Finals {
-		finals = append(finals, &b.reads[i])
 		for _, n := range b.reads[i].has {
-			b.elements[n].in++
+			b.elements[n].held++
 		}
 	}
-	acked := false
 	for i := range b.elements {
 		e := &b.elements[i]
 		if e.ack == never {
 			continue
 		}
-		acked = true
-		g := m.groupAt(e.place)
-		g.Acknowledged++
-		if e.read >= 0 {
-			g.Seen++
+		fate := end.FateOf(int(e.held), last.Before(e.seen))
+		if fate != settled.Unknown && fate != settled.Kept {
+			b.count(lost, &e.write, onlyIf(fate == settled.Lost, func() (string, []int32) { return b.describeLoss(e, end.Finals) }))
 		}
-		switch end.FateOf(int(e.in), last.Before(e.seen)) {
-		case settled.Unknown, settled.Kept:
-		case settled.Lost:
-			g.Lost++
-			m.r.Lost = append(m.r.Lost, m.Pair(b.key, int(e.op)).Invoke.Index)
-			m.recordLostElement(b, int32(i), finals)
-			continue
-		default:
-			g.Possible.Lost++
-		}
-		if e.read < 0 {
-			m.r.Unseen = append(m.r.Unseen, m.Pair(b.key, int(e.op)).Invoke.Index)
-		}
-	}
-	if acked {
-		m.r.Keys++
-		if !end.IsKnown() {
-			m.r.Unsettled++
-		}
+		b.countAcknowledged(&e.write, e.first != nil, fate == settled.Lost)
 	}
 }
 
-func (m *meter) recordLostElement(b *setHistory, n int32, finals []*reading) {
-	m.recordElementFinding(b, n, Lost, nil, func() string {
-		e := &b.elements[n]
-		var parts []string
-		for _, r := range finals[:min(len(finals), maxListed)] {
-			parts = append(parts, fmt.Sprintf("%s at %s", m.describeReader(b, r), checker.FormatTime(r.end)))
-		}
-		text := fmt.Sprintf("the add of %s by %s was acknowledged at %s and is lost: after the cluster had settled, it was in none of the last reads, of %s",
-			b.names.Text(n), checker.DescribeProcess(m.Pair(b.key, int(e.op)).Invoke), checker.FormatTime(e.ack), strings.Join(parts, ", "))
-		if e.read >= 0 {
-			r := &b.reads[e.read]
-			text += fmt.Sprintf("; it had been in the read of %s at %s", m.describeReader(b, r), checker.FormatTime(r.end))
-		}
-		return text
-	}, finals[:min(len(finals), maxListed)]...)
-}
-
-func (m *meter) describeReader(b *setHistory, r *reading) string {
-	return checker.DescribeProcess(m.Pair(b.key, int(r.op)).Invoke)
+func (b *setMeter) describeLoss(e *element, finals []int) (text string, ops []int32) {
+	var parts []string
+	for _, i := range finals[:min(len(finals), maxListed)] {
+		parts, ops = append(parts, b.describeRead(b.reads[i])), append(ops, b.reads[i].op)
+	}
+	text = "after the cluster had settled, it was in none of the last reads, of " + strings.Join(parts, ", ")
+	if e.first == nil {
+		return text, ops
+	}
+	return text + "; it had been in the read of " + b.describeRead(e.first), append(ops, e.first.op)
 }
 
 // findReappeared finds elements that a read returned, a later read missed, and
 // an even later read returned again.
-func (m *meter) findReappeared(b *setHistory) {
-	seen := make([]sighting, len(b.elements))
-	if !m.withoutNodes() {
-		byNode := make([][]*reading, len(m.nodes)+1)
-		for i := range b.reads {
-			byNode[b.reads[i].node] = append(byNode[b.reads[i].node], &b.reads[i])
-		}
-		for _, reads := range byNode[:len(m.nodes)] {
-			m.watchElements(b, seen, reads, true)
+func (b *setMeter) findReappeared() {
+	byNode := make([][]*reading, len(b.nodes))
+	for _, r := range b.reads {
+		if n, known := b.nodeOf(r.op); known {
+			byNode[n] = append(byNode[n], r)
 		}
 	}
-	all := make([]*reading, len(b.reads))
-	for i := range b.reads {
-		all[i] = &b.reads[i]
+	for _, reads := range byNode {
+		b.watchElements(reads, true)
 	}
-	m.watchElements(b, seen, all, false)
+	b.watchElements(b.reads, false)
 }
 
-// sighting says when an element was returned for the first time, and which
-// later read did not return the element.
-type sighting struct {
-	there, missing time.Duration
-	without        int32 // the read that did not return it
-}
+// sighting has the first and the last read that returned an element, and a read after the
+// first one that did not.
+type sighting struct{ first, last, without *reading }
 
 // watchElements finds elements that disappeared from the reads and came back.
 // The reads, sorted by their ends, are from one node if `certain` is true.
@@ -270,88 +183,39 @@ type sighting struct {
 // An element is watched from the first read that returns it until the next read
 // that does not return it. So the work for a read depends only on two numbers:
 // how many elements it returned, and how many watched elements it missed.
-func (m *meter) watchElements(b *setHistory, seen []sighting, reads []*reading, certain bool) {
-	for i := range seen {
-		seen[i] = sighting{never, never, -1}
-	}
-	for i := range b.elements {
-		b.elements[i].stamp = -1
-	}
+func (b *setMeter) watchElements(reads []*reading, certain bool) {
+	seen := make([]sighting, len(b.elements))
 	var watched []int32 // sorted by the time when they were first returned
-	for i, r := range reads {
-		if m.ctx.Err() != nil {
+	for _, r := range reads {
+		if b.ctx.Err() != nil {
 			return
 		}
-		due, _ := slices.BinarySearchFunc(watched, r.begin, func(n int32, t time.Duration) int { return cmp.Compare(seen[n].there, t) })
-		have := 0
+		missed := sort.Search(len(watched), func(i int) bool { return seen[watched[i]].first.end >= r.begin })
 		for _, n := range r.has {
 			s := &seen[n]
-			b.elements[n].stamp = int32(i)
-			switch {
-			case s.there == never:
-				s.there = r.end
-				watched = append(watched, n)
-			case s.missing < r.begin:
-				m.recordReappeared(b, n, certain, reads[s.without], r)
-			case s.without < 0 && s.there < r.begin:
-				have++
+			switch s.last = r; {
+			case s.first == nil:
+				s.first, watched = r, append(watched, n)
+			case s.without == nil && s.first.end < r.begin:
+				missed--
+			case s.without != nil && s.without.end < r.begin:
+				e := &b.elements[n]
+				b.count(resurrected, &e.write, onlyIf(certain, func() (string, []int32) {
+					text := fmt.Sprintf("element %s was read, was missing from the read of %s that began at %s, and was in the read of %s that began at %s",
+						b.names.Text(n), b.who(s.without.op), words.Time(s.without.begin), b.who(r.op), words.Time(r.begin))
+					return text, []int32{e.first.op, s.without.op, r.op}
+				}))
 			}
 		}
-		if have == due {
+		if missed == 0 {
 			continue
 		}
-		kept := watched[:0]
-		for j, n := range watched {
-			if j < due && b.elements[n].stamp != int32(i) {
-				seen[n].missing, seen[n].without = r.end, int32(i)
-				continue
+		watched = slices.DeleteFunc(watched, func(n int32) bool {
+			s := &seen[n]
+			if s.last != r && s.first.end < r.begin {
+				s.without = r
 			}
-			kept = append(kept, n)
-		}
-		watched = kept
+			return s.without != nil
+		})
 	}
-}
-
-func (m *meter) recordReappeared(b *setHistory, n int32, certain bool, without, with *reading) {
-	e := &b.elements[n]
-	if e.isResurrected || e.maybeResurrected {
-		return
-	}
-	if !certain {
-		e.maybeResurrected = true
-		m.groupAt(e.place).Possible.Resurrected++
-		return
-	}
-	e.isResurrected = true
-	m.groupAt(e.place).Resurrected++
-	m.recordElementFinding(b, n, Resurrected, []int32{b.reads[e.read].op, without.op, with.op}, func() string {
-		return fmt.Sprintf("element %s was read, was missing from the read of %s that began at %s, and was in the read of %s that began at %s",
-			b.names.Text(n), m.describeReader(b, without), checker.FormatTime(without.begin), m.describeReader(b, with), checker.FormatTime(with.begin))
-	})
-}
-
-// recordElementFinding adds a finding, unless there are enough earlier ones.
-func (m *meter) recordElementFinding(b *setHistory, n int32, kind string, ops []int32, text func() string, finals ...*reading) {
-	e := &b.elements[n]
-	when := e.ack
-	if when == never {
-		when = 0
-		if e.op >= 0 {
-			when = m.Pair(b.key, int(e.op)).Invoke.Time
-		}
-	}
-	if !m.wouldKeep(kind, when) {
-		return
-	}
-	for _, r := range finals {
-		ops = append(ops, r.op)
-	}
-	if e.op >= 0 {
-		ops = append(ops, e.op)
-	}
-	if e.read >= 0 {
-		ops = append(ops, b.reads[e.read].op)
-	}
-	m.addFinding(Finding{Kind: kind, Key: m.Keys[b.key], Value: b.names.Text(n), At: when,
-		Events: m.eventIndexes(b.key, ops), Text: text()}, e.place)
 }

@@ -186,25 +186,45 @@ func TestSetTwin(t *testing.T) {
 }
 
 // TestSetAgreesWithItsCheck compares the count of lost elements with that of the verdict,
-// which also has elements that were only read. Without nodes, the count may be lower.
+// which also has elements that were only read.
 func TestSetAgreesWithItsCheck(t *testing.T) {
 	r := rand.New(rand.NewPCG(9, 10))
 	some := 0
 	for range spectest.Histories(t) {
 		ops, fault := randomSets(r)
 		h := recordHistory(ops, setText, fault)
+		shareProcesses(h)
 		rep, res := measure(t, h), checker.Run(t.Context(), set.NewChecker(set.Options{}), h)
 		want := 0
 		if m := lostElements.FindStringSubmatch(res.Reason); m != nil {
 			want, _ = strconv.Atoi(cmp.Or(m[2], m[1]))
 			some++
 		}
-		if got := of(rep).Counts.Lost; rep.Object != "" && (got > want || got < want && ops[0].node != "") {
+		if got := of(rep).Counts.Lost; rep.Object != "" && got != want {
 			t.Fatalf("%d lost, but the check says: %s\n%s fault %v", got, res.Reason, show(ops), fault)
 		}
 	}
 	if some < spectest.Histories(t)/50 {
 		t.Errorf("only %d histories lost an element", some)
+	}
+}
+
+// shareProcesses gives each call the lowest process that is free, so that processes read
+// several times.
+func shareProcesses(h *history.History) {
+	var busy []int // by new process: the old one, or -1
+	for i := range h.Events {
+		e := &h.Events[i]
+		switch old := e.Process; {
+		case old == history.Nemesis:
+		case e.Kind == history.Invoke:
+			busy = append(busy, -1)
+			e.Process = slices.Index(busy, -1)
+			busy[e.Process] = old
+		default:
+			e.Process = slices.Index(busy, old)
+			busy[e.Process] = -1
+		}
 	}
 }
 

@@ -74,6 +74,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capstan-dev/capstan/checker/internal/place"
 	"github.com/capstan-dev/capstan/checker/phase"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/words"
@@ -129,8 +130,8 @@ type Fault struct {
 // The row All comes first.
 const (
 	All    = "all"
-	BySide = "side" // the side of the partition on which the node was
-	ByNode = "node"
+	BySide = place.BySide // the side of the partition on which the node was
+	ByNode = place.ByNode
 	ByF    = "operation"
 )
 
@@ -222,112 +223,60 @@ type call struct {
 	event    int32 // index of the completion, or of the invocation if there is none
 	answered bool
 	opened   time.Duration // when its connection was opened
-	node     int32
-	f        int32
-	phase    int32
+	node, f  string
 }
 
 // measureCalls computes the rows of each fault, until the context ends.
 func measureCalls(ctx context.Context, h *history.History, line *phase.Timeline, o Options, faults []Fault) {
 	pairs, _ := history.Pairs(h) // NewTable has returned its error
-	l := loadCalls(pairs, line)
-	slices.SortStableFunc(l.calls, func(a, b call) int {
-		return cmp.Or(cmp.Compare(a.phase, b.phase), cmp.Compare(a.end, b.end))
-	})
-	of := func(phase int) []call {
-		from, _ := slices.BinarySearchFunc(l.calls, int32(phase), func(c call, p int32) int { return cmp.Compare(c.phase, p) })
-		to, _ := slices.BinarySearchFunc(l.calls, int32(phase+1), func(c call, p int32) int { return cmp.Compare(c.phase, p) })
-		return l.calls[from:to]
-	}
-	for i := range faults {
-		if f := &faults[i]; f.Absent == "" && ctx.Err() == nil {
-			f.measureRows(of(2*i), of(2*i+2), l, func(n int32) string { return line.SideOf(2*i+1, l.nodes[n]) }, o)
-		}
-	}
-}
-
-// callLog holds the calls of all clients. callLog stores nodes and operations
-// as numbers.
-type callLog struct {
-	calls []call
-	nodes []string
-	fs    []string
-}
-
-func loadCalls(pairs []history.Pair, line *phase.Timeline) *callLog {
-	l := &callLog{calls: make([]call, 0, len(pairs))}
-	nodes, fs := map[string]int32{}, map[string]int32{}
-	number := func(m map[string]int32, list *[]string, name string) int32 {
-		n, known := m[name]
-		if !known {
-			n = int32(len(*list))
-			m[name] = n
-			*list = append(*list, name)
-		}
-		return n
-	}
+	calls := make([][]call, len(line.Phases))
 	opened := map[int]time.Duration{} // by process
 	for _, p := range pairs {
-		e := p.Invoke
-		if e == nil {
-			continue
+		e, in := p.Invoke, line.PhaseAt(p.Invoke.Time)
+		if _, known := opened[e.Process]; !known {
+			opened[e.Process] = e.Time
 		}
-		in := line.PhaseAt(e.Time)
-		at, known := opened[e.Process]
-		if !known {
-			at = e.Time
-			opened[e.Process] = at
-		}
-		c := call{phase: int32(in), opened: at, node: number(nodes, &l.nodes, e.Node), f: number(fs, &l.fs, e.F)}
-		c.end, c.event = line.Phases[in].To, int32(e.Index)
+		c := call{end: line.Phases[in].To, event: int32(e.Index), opened: opened[e.Process], node: e.Node, f: e.F}
 		if p.Complete != nil && p.Complete.Time <= c.end {
-			c.end, c.event = p.Complete.Time, int32(p.Complete.Index)
-			c.answered = p.Answered()
-			c.latency = c.end - e.Time
+			c.end, c.event, c.answered, c.latency = p.Complete.Time, int32(p.Complete.Index), p.Answered(), p.Complete.Time-e.Time
 		}
 		if p.Outcome() == history.Fail && p.Complete.Refusal == history.NotConnected {
 			delete(opened, e.Process)
 		}
-		l.calls = append(l.calls, c)
+		if line.Phases[in].Stage != phase.During {
+			calls[in] = append(calls[in], c)
+		}
 	}
-	return l
+	for i := range faults {
+		if f := &faults[i]; f.Absent == "" && ctx.Err() == nil {
+			slices.SortStableFunc(calls[2*i+2], func(a, b call) int { return cmp.Compare(a.end, b.end) })
+			f.measureRows(calls[2*i], calls[2*i+2], &line.Windows[i], o)
+		}
+	}
 }
 
 // measureRows groups the calls before and after a fault, and computes the row
-// of each group. The calls must be sorted by their ends.
-func (f *Fault) measureRows(before, after []call, l *callLog, side func(node int32) string, o Options) {
+// of each group. The calls after it must be sorted by their ends.
+func (f *Fault) measureRows(before, after []call, w *history.Window, o Options) {
 	type scope struct{ by, name string }
-	type part struct{ before, after []*call }
-	parts := map[scope]*part{}
-	in := func(by, name string) *part {
-		p := parts[scope{by, name}]
-		if p == nil {
-			p = &part{}
-			parts[scope{by, name}] = p
-		}
-		return p
-	}
-	split := func(calls []call, put func(*part, *call)) {
+	parts := map[scope][2][]*call{{All, ""}: {}} // before and after; the row All exists even without calls
+	for when, calls := range [][]call{before, after} {
 		for i := range calls {
 			c := &calls[i]
-			put(in(All, ""), c)
-			if node := l.nodes[c.node]; node != "" {
-				put(in(ByNode, node), c)
-				if s := side(c.node); s != "all" {
-					put(in(BySide, s), c)
+			for _, s := range []scope{{All, ""}, {BySide, w.SideOf(c.node)}, {ByNode, c.node}, {ByF, c.f}} {
+				if s != (scope{BySide, "all"}) && s != (scope{ByNode, ""}) {
+					p := parts[s]
+					p[when] = append(p[when], c)
+					parts[s] = p
 				}
 			}
-			put(in(ByF, l.fs[c.f]), c)
 		}
 	}
-	in(All, "") // the row All exists even if there are no calls
-	split(before, func(p *part, c *call) { p.before = append(p.before, c) })
-	split(after, func(p *part, c *call) { p.after = append(p.after, c) })
 	for s, p := range parts {
-		row := Row{By: s.by, Name: s.name, Calls: len(p.after)}
-		f.measureAnswers(&row, p.after)
-		f.measureErrors(&row, p.after, o)
-		f.measureLatency(&row, p.before, p.after, o)
+		row := Row{By: s.by, Name: s.name, Calls: len(p[1])}
+		f.measureAnswers(&row, p[1])
+		f.measureErrors(&row, p[1], o)
+		f.measureLatency(&row, p[0], p[1], o)
 		f.Rows = append(f.Rows, row)
 	}
 	order := map[string]int{All: 0, BySide: 1, ByNode: 2, ByF: 3}

@@ -35,10 +35,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sort"
 	"time"
 
+	"github.com/capstan-dev/capstan/checker/internal/place"
 	"github.com/capstan-dev/capstan/checker/internal/versions"
-	"github.com/capstan-dev/capstan/checker/phase"
 	"github.com/capstan-dev/capstan/history"
 )
 
@@ -80,11 +81,12 @@ type Report struct {
 	Stale history.Indexes `json:"stale_events,omitempty"`
 }
 
-// These are the properties by which reads are grouped.
+// These are the properties by which reads are grouped. A fault lasts from the beginning of
+// its injection to the end of its heal.
 const (
-	ByNode  = "node"
-	BySide  = "side"
-	ByPhase = "phase"
+	ByNode  = place.ByNode
+	BySide  = place.BySide
+	ByPhase = place.ByPhase
 )
 
 // Group holds the figures for the reads that share a property.
@@ -138,15 +140,14 @@ func Measure(ctx context.Context, h *history.History, o Options) (r Report, ok b
 	if err != nil {
 		return r, false, fmt.Errorf("measure staleness: %w", err)
 	}
-	m := meter{Table: t, o: o, timeline: phase.Divide(h), groups: map[scope]*samples{}}
+	m := meter{Table: t, o: o, places: place.NewIndex[samples](h), r: Report{Level: o.Level, Timeless: h.Timeless(), Groups: []Group{}, Worst: []Read{}}}
+	m.places.WholeFaults = true
 	for key := range t.Keys {
 		m.measureKey(ctx, key)
 		if err := ctx.Err(); err != nil {
 			return r, false, err
 		}
 	}
-	m.r.Level = o.Level
-	m.r.Timeless = h.Timeless()
 	return m.report(), true, nil
 }
 
@@ -170,8 +171,6 @@ func Registers(h *history.History) bool {
 	return reads && sets
 }
 
-type scope struct{ by, name string }
-
 type samples struct {
 	reads    int
 	ages     []time.Duration
@@ -180,12 +179,9 @@ type samples struct {
 
 type meter struct {
 	*history.Table
-	o        Options
-	timeline *phase.Timeline
-	r        Report
-	all      samples
-	groups   map[scope]*samples
-	worst    []Read
+	o      Options
+	places *place.Index[samples]
+	r      Report
 }
 
 // register holds the values and reads of one key.
@@ -269,65 +265,43 @@ func (m *meter) countRead(key int, k register, l versions.Observation, behind in
 		m.r.Ambiguous++
 		return
 	}
-	age := max(0, l.Begin-k.replacedAt[l.Value])
-	in := m.timeline.PhaseAt(l.Begin)
 	event := m.Pair(key, int(l.Op)).Invoke
-	node := event.Node
-	m.all.record(age, behind)
-	m.group(ByPhase, m.timeline.Phases[in].Stage).record(age, behind)
-	if node != "" {
-		m.group(ByNode, node).record(age, behind)
-	}
-	if side := m.timeline.SideOf(in, node); side != "all" {
-		m.group(BySide, side).record(age, behind)
-	}
-	if age > 0 {
-		m.r.Stale = append(m.r.Stale, event.Index)
-	}
-	if age == 0 || len(m.worst) == maxWorst && age <= m.worst[maxWorst-1].Age {
+	s := &m.places.At(l.Begin, event.Node).Figures
+	s.reads++
+	if k.replacedAt[l.Value] >= l.Begin {
 		return
 	}
-	m.worst = append(m.worst, Read{Key: m.Keys[key], Node: node, Value: k.Names.Text(l.Value), Event: event.Index, At: l.Begin, Age: age, Versions: int(behind)})
-	slices.SortStableFunc(m.worst, func(a, b Read) int { return cmp.Compare(b.Age, a.Age) })
-	m.worst = m.worst[:min(len(m.worst), maxWorst)]
-}
-
-func (m *meter) group(by, name string) *samples {
-	s := m.groups[scope{by, name}]
-	if s == nil {
-		s = &samples{}
-		m.groups[scope{by, name}] = s
-	}
-	return s
-}
-
-func (s *samples) record(age time.Duration, versions int32) {
-	s.reads++
-	if age > 0 {
-		s.ages, s.versions = append(s.ages, age), append(s.versions, versions)
+	age := l.Begin - k.replacedAt[l.Value]
+	s.ages, s.versions = append(s.ages, age), append(s.versions, behind)
+	m.r.Stale = append(m.r.Stale, event.Index)
+	if at := sort.Search(len(m.r.Worst), func(i int) bool { return m.r.Worst[i].Age < age }); at < maxWorst {
+		read := Read{Key: m.Keys[key], Node: event.Node, Value: k.Names.Text(l.Value), Event: event.Index, At: l.Begin, Age: age, Versions: int(behind)}
+		m.r.Worst = slices.Insert(m.r.Worst[:min(len(m.r.Worst), maxWorst-1)], at, read)
 	}
 }
 
 func (m *meter) report() Report {
 	m.r.Stale.Sort()
-	m.r.All = m.all.group(scope{})
-	m.r.Groups, m.r.Worst = []Group{}, m.worst
-	if m.worst == nil {
-		m.r.Worst = []Read{}
+	var all []*samples
+	for _, g := range m.places.Groups() {
+		if g.By == ByPhase {
+			all = append(all, g.Parts...)
+		}
+		if g.By != place.ByFault && (g.By != BySide || g.Name != "all") {
+			m.r.Groups = append(m.r.Groups, groupOf(g.By, g.Name, g.Parts))
+		}
 	}
-	for s, g := range m.groups {
-		m.r.Groups = append(m.r.Groups, g.group(s))
-	}
-	order := map[string]int{ByPhase: 0, BySide: 1, ByNode: 2, phase.Before: -3, phase.During: -2, phase.After: -1}
-	slices.SortFunc(m.r.Groups, func(a, b Group) int {
-		return cmp.Or(cmp.Compare(order[a.By], order[b.By]), cmp.Compare(order[a.Name], order[b.Name]), cmp.Compare(a.Name, b.Name))
-	})
+	m.r.All = groupOf("", "", all)
 	m.r.Delta, m.r.NotAtomic = m.r.All.Age.Max, m.r.All.Versions.Max
 	return m.r
 }
 
-func (s *samples) group(at scope) Group {
-	g := Group{By: at.by, Name: at.name, Reads: s.reads, Stale: len(s.ages)}
+func groupOf(by, name string, parts []*samples) Group {
+	var s samples
+	for _, p := range parts {
+		s = samples{s.reads + p.reads, append(s.ages, p.ages...), append(s.versions, p.versions...)}
+	}
+	g := Group{By: by, Name: name, Reads: s.reads, Stale: len(s.ages)}
 	if g.Stale == 0 {
 		return g
 	}

@@ -1,0 +1,202 @@
+package availability
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/capstan-dev/capstan/checker/internal/place"
+	"github.com/capstan-dev/capstan/history"
+)
+
+// meter counts each call once, by its place and its operation. All rows of the report
+// are sums of these counts.
+type meter struct {
+	*place.Index[map[string]*calls]
+	end      time.Duration // of the load; answers that come later end no silence
+	silences map[phaseSide]*silenceSearch
+	outage   silenceSearch
+}
+
+type calls struct {
+	Counts
+	response, service latencies
+	silence           *silenceSearch // of their phase and side; nil while faults change
+}
+
+type phaseSide struct {
+	phase int
+	side  string
+}
+
+// findOrAdd returns the value of a key. A new key gets a zero value.
+func findOrAdd[K comparable, V any](m map[K]*V, k K) *V {
+	if m[k] == nil {
+		m[k] = new(V)
+	}
+	return m[k]
+}
+
+// countCall must be called in the order of the invocations.
+func (m *meter) countCall(p history.Pair) {
+	at := m.At(p.Invoke.Time, p.Invoke.Node)
+	c := at.Figures[p.F()]
+	if c == nil {
+		if at.Figures == nil {
+			at.Figures = map[string]*calls{}
+		}
+		if c = findOrAdd(at.Figures, p.F()); at.Stage != Changing {
+			c.silence = findOrAdd(m.silences, phaseSide{at.Phase, at.Side})
+		}
+	}
+	c.addCall(p)
+	if p.Outcome() == history.OK {
+		c.response.add(p.Complete.Time - p.Invoke.Asked())
+		c.service.add(p.Complete.Time - p.Invoke.Time)
+	}
+	if p.Complete == nil {
+		m.outage.add(p, p.Invoke.Time)
+	} else {
+		m.outage.add(p, m.end)
+	}
+	if at.Stage == During {
+		c.silence.add(p, min(m.Phases[at.Phase].Stop, m.end))
+	} else if c.silence != nil {
+		c.silence.add(p, min(m.Phases[at.Phase].To, m.end))
+	}
+}
+
+// scope says which calls a row covers. `phase` is the name of a phase or of a stage.
+type scope struct{ phase, side, name string }
+
+// part is the calls of one place and operation.
+type part struct {
+	*calls
+	usual *calls // the same operation through the same node before the first fault, or nil
+}
+
+func (m *meter) report() Report {
+	var rates, totals, nodes, byPhase, whole = map[scope][]part{}, map[scope][]part{}, map[scope][]part{}, map[scope][]part{}, map[scope][]part{}
+	before := map[string]map[string]*calls{} // by node
+	for _, e := range m.Entries {
+		in := &m.Phases[e.Phase]
+		if in.Stage == Before {
+			before[e.Node] = e.Figures
+		}
+		for f, c := range e.Figures {
+			p := part{calls: c}
+			if in.Fault > 0 {
+				p.usual = before[e.Node][f]
+			}
+			add := func(rows map[scope][]part, s scope) { rows[s] = append(rows[s], p) }
+			add(totals, scope{e.Stage, e.Side, f})
+			add(whole, scope{Whole, "", f})
+			if e.Stage == Changing {
+				continue
+			}
+			add(rates, scope{in.Name, e.Side, f})
+			add(byPhase, scope{in.Name, "", f})
+			if e.Node != "" {
+				add(nodes, scope{in.Name, "", e.Node})
+			}
+		}
+	}
+	order := map[string]int{}
+	for i, p := range slices.Backward(m.Phases) {
+		order[p.Name] = i
+	}
+	inOrder := func(rows map[scope][]part) []scope {
+		return slices.SortedFunc(maps.Keys(rows), func(a, b scope) int {
+			return cmp.Or(order[a.phase]-order[b.phase], place.StageRank(a.phase)-place.StageRank(b.phase), cmp.Compare(a.side, b.side), cmp.Compare(a.name, b.name))
+		})
+	}
+	rateRows := func(rows map[scope][]part) []Rate {
+		out := []Rate{}
+		for _, s := range inOrder(rows) {
+			out = append(out, rateOf(s, rows[s]))
+		}
+		return out
+	}
+	h := newHistogram()
+	latencyRows := func(rows map[scope][]part) []Latency {
+		out := []Latency{}
+		for _, s := range inOrder(rows) {
+			if l := latencyOf(s, rows[s], h); l.N > 0 {
+				out = append(out, l)
+			}
+		}
+		return out
+	}
+	r := Report{Phases: m.Phases, Rates: rateRows(rates), Totals: rateRows(totals), Nodes: []NodeRate{}, Silences: []Silence{}, Recovery: []Recovery{},
+		Latency: latencyRows(byPhase), LatencyTotals: latencyRows(totals), LatencyOverall: latencyRows(whole)}
+	for _, n := range rateRows(nodes) {
+		r.Nodes = append(r.Nodes, NodeRate{n.Phase, m.SideOf(order[n.Phase], n.F), n.F, n.Counts})
+	}
+	for _, s := range slices.SortedFunc(maps.Keys(m.silences), func(a, b phaseSide) int { return cmp.Or(a.phase-b.phase, cmp.Compare(a.side, b.side)) }) {
+		r.Silences = append(r.Silences, m.silences[s].finish(m.Phases[s.phase].Name, s.side))
+	}
+	if len(m.Entries) > 0 {
+		r.Outage = m.outage.finish(Whole, "")
+	}
+	return r
+}
+
+func rateOf(s scope, parts []part) Rate {
+	r := Rate{Phase: s.phase, Side: s.side, F: s.name}
+	for _, p := range parts {
+		if r.Add(p.Counts); p.usual != nil {
+			r.Compared += p.Total()
+			r.Usual += float64(p.Total()) * float64(p.usual.Answered()) / float64(p.usual.Total())
+		}
+	}
+	r.Usual = math.Round(10*r.Usual) / 10
+	return r
+}
+
+// silenceSearch finds the silences among calls that come in the order of their invocations.
+type silenceSearch struct {
+	found     Silence
+	silent    bool
+	from, end time.Duration   // the beginning of the current silence, and the end of the last call
+	answers   []time.Duration // those after the last invocation, sorted
+}
+
+// add adds a call. After the time `limit`, the call counts as ended without an answer.
+func (s *silenceSearch) add(p history.Pair, limit time.Duration) {
+	n := 0
+	for ; n < len(s.answers) && s.answers[n] <= p.Invoke.Time; n++ {
+		s.endSilence(s.answers[n])
+	}
+	s.answers = slices.Delete(s.answers, 0, n)
+	if !s.silent {
+		s.silent, s.from = true, p.Invoke.Time
+	}
+	if p.Complete != nil && p.Complete.Time <= limit {
+		if limit = p.Complete.Time; p.Answered() {
+			at, _ := slices.BinarySearch(s.answers, limit)
+			s.answers = slices.Insert(s.answers, at, limit)
+		}
+	}
+	s.end = max(s.end, limit)
+}
+
+func (s *silenceSearch) endSilence(at time.Duration) {
+	if !s.silent {
+		return
+	}
+	s.silent = false
+	if at-s.from >= minSilence {
+		s.found.Sum += at - s.from
+	}
+	if at-s.from > s.found.Length {
+		s.found.From, s.found.Length = s.from, at-s.from
+	}
+}
+
+func (s *silenceSearch) finish(phase, side string) Silence {
+	s.endSilence(append(s.answers, s.end)[0])
+	s.found.Phase, s.found.Side = phase, side
+	return s.found
+}
