@@ -1,15 +1,17 @@
 package reports
 
 import (
-	"bytes"
-	"compress/gzip"
+	"bufio"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"html/template"
+	"io"
+	"slices"
 	"strings"
-	"sync"
 	"time"
+
+	"github.com/klauspost/compress/gzip"
 
 	"github.com/capstan-dev/capstan/history"
 )
@@ -54,7 +56,7 @@ const (
 
 // dataFinding is what the measurements found about the data of an operation,
 // for example that its write was lost later.
-type dataFinding uint64
+type dataFinding uint8
 
 const (
 	noFinding dataFinding = iota
@@ -63,20 +65,20 @@ const (
 	lostWrite
 )
 
-// dataFindings returns the dataFinding of each operation that has one. The keys
-// are the indexes of the invocations.
-func dataFindings(r Results) map[int]dataFinding {
-	of := map[int]dataFinding{}
-	add := func(events history.Indexes, f dataFinding) {
-		for _, e := range events {
-			of[e] = f
+// dataFindings returns the dataFinding of each operation.
+func dataFindings(r Results, ops *operationList) []dataFinding {
+	events := [...]history.Indexes{staleRead: staleReads(r), lostWrite: nil}
+	if r.Durability != nil {
+		events[unseenWrite], events[lostWrite] = r.Durability.Unseen, r.Durability.Lost
+	}
+	of := make([]dataFinding, len(ops.pairs))
+	for i, o := range ops.all {
+		for f := range events {
+			if _, found := slices.BinarySearch(events[f], o.Number()); found {
+				of[i] = dataFinding(f)
+			}
 		}
 	}
-	if r.Durability != nil {
-		add(r.Durability.Unseen, unseenWrite)
-		add(r.Durability.Lost, lostWrite)
-	}
-	add(staleReads(r), staleRead)
 	return of
 }
 
@@ -104,41 +106,41 @@ type packed struct {
 	fs, nodes []string
 }
 
-func packOperations(ops []operation, of map[int]dataFinding) packed {
+func packOperations(ops *operationList, of []dataFinding) packed {
 	var f, node names
+	var numbers []*packer
+	for _, name := range []string{"start", "wait", "took", "event", "process", "node", "f", "state"} {
+		numbers = append(numbers, newPacker(name, gzip.BestSpeed))
+	}
+	words, errors := newPacker("words", goodForText), newPacker("error", goodForText)
 	at := map[int]uint64{} // the last node of each process
-	numbers := []struct {
-		name string
-		of   func(o, last *operation) uint64
-	}{
-		{"start", func(o, last *operation) uint64 { return microsBetween(last.Start, o.Start) }},
-		{"wait", func(o, last *operation) uint64 { return encodeSigned(o.waitingTime(), last.waitingTime()) }},
-		{"took", func(o, _ *operation) uint64 { return microsBetween(o.Start, o.gaveUp()) }},
-		{"event", func(o, last *operation) uint64 { return uint64(max(o.firstEvent().Index-last.firstEvent().Index, 0)) }},
-		{"process", func(o, _ *operation) uint64 { return uint64(o.firstEvent().Process) }},
-		{"node", func(o, _ *operation) uint64 {
-			return encodeChange(at, o.firstEvent().Process, node.number(o.firstEvent().Node))
-		}},
-		{"f", func(o, _ *operation) uint64 { return f.number(o.firstEvent().F) }},
-		{"state", func(o, _ *operation) uint64 { return o.state(of) }},
+	last := operation{Call: &history.Event{}}
+	var line []byte
+	for i, o := range ops.all {
+		e := o.firstEvent()
+		for c, n := range [...]uint64{
+			microsBetween(last.Start, o.Start),
+			encodeSigned(o.waitingTime(), last.waitingTime()),
+			microsBetween(o.Start, o.gaveUp()),
+			uint64(max(e.Index-last.Number(), 0)),
+			uint64(e.Process),
+			encodeChange(at, e.Process, node.number(e.Node)),
+			f.number(e.F),
+			o.state(of[i]),
+		} {
+			numbers[c].addNumber(n)
+		}
+		line = o.appendWords(line[:0])
+		words.addLine(line)
+		line = append(line[:0], o.Err()...)
+		errors.addLine(line)
+		last = *o
 	}
-	texts := []struct {
-		name string
-		of   func(b []byte, o *operation) []byte
-	}{
-		{"words", func(b []byte, o *operation) []byte { return o.appendWords(b) }},
-		{"error", func(b []byte, o *operation) []byte { return append(b, o.Err()...) }},
+	all := packed{count: len(ops.pairs), fs: f.all, nodes: node.all}
+	for _, p := range append(numbers, words, errors) {
+		all.columns = append(all.columns, p.finish())
 	}
-	all := make([]column, len(numbers)+len(texts))
-	var wait sync.WaitGroup
-	for i, c := range numbers {
-		wait.Go(func() { all[i] = pack(c.name, packNumbers(ops, c.of), gzip.BestSpeed) })
-	}
-	for i, c := range texts {
-		wait.Go(func() { all[len(numbers)+i] = pack(c.name, packTexts(ops, c.of), goodForText) })
-	}
-	wait.Wait()
-	return packed{len(ops), all, f.all, node.all}
+	return all
 }
 
 func micros(t time.Duration) uint64 { return uint64(max(t, 0) / time.Microsecond) }
@@ -178,8 +180,8 @@ func (o *operation) gaveUp() time.Duration {
 	return max(o.End, o.Start)
 }
 
-func (o *operation) state(of map[int]dataFinding) uint64 {
-	s := uint64(o.Outcome()) | uint64(of[o.firstEvent().Index])<<stateFinding
+func (o *operation) state(f dataFinding) uint64 {
+	s := uint64(o.Outcome()) | uint64(f)<<stateFinding
 	if o.Done != nil && o.Done.Answered() {
 		s |= stateAnswered
 	}
@@ -189,50 +191,48 @@ func (o *operation) state(of map[int]dataFinding) uint64 {
 	return s
 }
 
-// packNumbers writes one number for each operation. A small number takes one
-// byte.
-func packNumbers(ops []operation, of func(o, last *operation) uint64) []byte {
-	b := make([]byte, 0, 2*len(ops))
-	last := &operation{Call: &history.Event{}}
-	for i := range ops {
-		b = binary.AppendUvarint(b, of(&ops[i], last))
-		last = &ops[i]
-	}
-	return b
-}
-
-// packTexts writes one line for each operation.
-func packTexts(ops []operation, of func(b []byte, o *operation) []byte) []byte {
-	b := make([]byte, 0, 8*len(ops))
-	var line []byte
-	for i := range ops {
-		line = of(line[:0], &ops[i])
-		if len(line) > maxShown {
-			line = []byte(cutText(string(line), maxShown))
-		}
-		start := len(b)
-		b = append(append(b, line...), '\n')
-		for rest := b[start : len(b)-1]; ; {
-			at := bytes.IndexByte(rest, '\n')
-			if at < 0 {
-				break
-			}
-			rest[at] = ' '
-		}
-	}
-	return b
-}
-
 // goodForText is the gzip level for texts. With a higher gzip level, the
 // compressed texts are hardly smaller.
 const goodForText = 5
 
-func pack(name string, b []byte, level int) column {
-	var text strings.Builder // a strings.Builder never returns an error
-	encoder := base64.NewEncoder(base64.StdEncoding, &text)
-	zip, _ := gzip.NewWriterLevel(encoder, level)
-	zip.Write(b)
-	zip.Close()
-	encoder.Close()
-	return column{name, template.HTML(text.String())}
+// packer compresses a column while it is written. All its writers end in a
+// strings.Builder, which returns no errors.
+type packer struct {
+	*bufio.Writer
+	name    string
+	zip     *gzip.Writer
+	encoder io.Closer
+	text    strings.Builder
+}
+
+func newPacker(name string, level int) *packer {
+	p := &packer{name: name}
+	encoder := base64.NewEncoder(base64.StdEncoding, &p.text)
+	p.zip, _ = gzip.NewWriterLevel(encoder, level)
+	p.Writer, p.encoder = bufio.NewWriter(p.zip), encoder
+	return p
+}
+
+// addNumber needs only one byte for a small number.
+func (p *packer) addNumber(n uint64) { p.Write(binary.AppendUvarint(p.AvailableBuffer(), n)) }
+
+// addLine shortens a text, and writes it as one line. It may change the text.
+func (p *packer) addLine(text []byte) {
+	if len(text) > maxShown {
+		text = []byte(cutText(string(text), maxShown))
+	}
+	for i, c := range text {
+		if c == '\n' {
+			text[i] = ' '
+		}
+	}
+	p.Write(text)
+	p.WriteByte('\n')
+}
+
+func (p *packer) finish() column {
+	p.Flush()
+	p.zip.Close()
+	p.encoder.Close()
+	return column{p.name, template.HTML(p.text.String())}
 }

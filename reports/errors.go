@@ -26,14 +26,13 @@ const maxErrors = 20
 
 // groupErrors counts errors by outcome and text. Errors that differ only in
 // numbers count as the same error.
-func groupErrors(ops []operation) ([]errorRow, string) {
+func groupErrors(ops *operationList) ([]errorRow, string) {
 	type exact struct {
 		outcome history.Kind
 		text    string
 	}
 	groups, known := map[string]*errorRow{}, map[exact]*errorRow{}
-	for i := range ops {
-		o := &ops[i]
+	for _, o := range ops.all {
 		if o.Done == nil || o.Done.Err == "" {
 			continue
 		}

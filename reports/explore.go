@@ -1,6 +1,8 @@
 package reports
 
 import (
+	"time"
+
 	"github.com/capstan-dev/capstan/checker/phase"
 	"github.com/capstan-dev/capstan/history"
 )
@@ -44,8 +46,7 @@ type exploredWitness struct {
 }
 
 // exploreData returns the data that the page's script needs.
-func exploreData(r Run, all packed, windows []history.Window, witnesses []witness) (explored, []column) {
-	end := lastTime(r.History)
+func exploreData(r Run, all packed, end time.Duration, windows []history.Window, witnesses []witness) (explored, []column) {
 	x := explored{Count: all.count, End: max(micros(end), 1), Fs: all.fs, Nodes: all.nodes,
 		Phases: []exploredPhase{}, Faults: []exploredFault{}, Found: []exploredWitness{}}
 	for process, name := range r.History.Clients {

@@ -1,6 +1,9 @@
 package reports
 
 import (
+	"bufio"
+	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
@@ -80,14 +83,23 @@ func HTML(w io.Writer, r Run) error {
 	if err != nil {
 		return err
 	}
-	var b strings.Builder
-	if err := t.Execute(&b, p); err != nil {
-		return fmt.Errorf("write report: %w", err)
-	}
-	if _, err := io.WriteString(w, ShowControlsInPage(b.String())); err != nil {
+	out := bufio.NewWriter(w)
+	if err := cmp.Or(t.Execute(controlShower{out}, p), out.Flush()); err != nil {
 		return fmt.Errorf("write report: %w", err)
 	}
 	return nil
+}
+
+// controlShower applies ShowControlsInPage to each write. A template writes whole characters.
+type controlShower struct{ io.Writer }
+
+func (w controlShower) Write(b []byte) (int, error) {
+	shown := b
+	if bytes.ContainsFunc(b, isControl) {
+		shown = []byte(ShowControlsInPage(string(b)))
+	}
+	_, err := w.Writer.Write(shown)
+	return len(b), err
 }
 
 // ShowControlsInPage replaces the control characters of an HTML page by their
@@ -120,7 +132,7 @@ func makePage(r Run) (*page, error) {
 		r.History = withArtificialTimes(r.History)
 	}
 	ops, windows := operations(r.History), history.Windows(r.History)
-	of := dataFindings(r.Results)
+	of := dataFindings(r.Results, ops)
 	packing := make(chan packed, 1) // packing takes longest, so it runs at the same time as everything else
 	go func() { packing <- packOperations(ops, of) }()
 	p := &page{
@@ -167,7 +179,7 @@ func makePage(r Run) (*page, error) {
 	p.Checks = slices.DeleteFunc(slices.Clone(r.Results.Checks), func(c checker.Result) bool { return c.Name == "strength" && c.Verdict == checker.Valid })
 	p.Errors, p.MoreErrors = groupErrors(ops)
 	p.Facts = facts(r)
-	p.Data, p.Columns = exploreData(r, <-packing, windows, all)
+	p.Data, p.Columns = exploreData(r, <-packing, ops.end, windows, all)
 	return p, nil
 }
 
@@ -251,7 +263,7 @@ func (p *page) loadFiles() error {
 
 // collectWitnesses returns all witnesses. The page shows the first witness of
 // each kind. The other witnesses are hidden until the reader opens their list.
-func (p *page) collectWitnesses(r Run, windows []history.Window, ops []operation) []witness {
+func (p *page) collectWitnesses(r Run, windows []history.Window, ops *operationList) []witness {
 	all := witnesses(slices.Concat(r.Results.Checks, refutationResult(r.Results.Models)), windows, ops, staleReads(r.Results))
 	for _, w := range all {
 		if w.IsFirst {

@@ -151,12 +151,11 @@ func logTime(stamp string, zero time.Time, offset float64) (at time.Duration, kn
 	return time.Duration((virtual - offset) * float64(time.Second)), err == nil
 }
 
-// packLogs writes the lines in the same format as packTexts. Each line begins
-// with its time in ms and its node.
+// packLogs writes a column of lines. Each line begins with its time in ms and its node.
 func packLogs(lines []logLine) column {
-	var b strings.Builder
+	p := newPacker("logs", goodForText)
 	for _, l := range lines {
-		fmt.Fprintf(&b, "%d\t%s\t%s\n", l.At.Milliseconds(), strings.ReplaceAll(l.Node, "\t", " "), strings.ReplaceAll(l.Text, "\n", " "))
+		fmt.Fprintf(p, "%d\t%s\t%s\n", l.At.Milliseconds(), strings.ReplaceAll(l.Node, "\t", " "), strings.ReplaceAll(l.Text, "\n", " "))
 	}
-	return pack("logs", []byte(b.String()), goodForText)
+	return p.finish()
 }

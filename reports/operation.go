@@ -18,40 +18,60 @@ type operation struct {
 	// Open is true if nobody knows when the call ended, or whether it ended.
 	Open bool
 
-	keyed  bool
-	client string // name of the client, if it has a name instead of a number
+	keyed   bool
+	clients map[int]string // the names of the clients that have no number
 }
 
-// The function `operations` pairs the events of clients, in the order of their
-// invocations. The history may be malformed, because there must be a report for
-// every history. An event without a partner becomes a separate operation.
-func operations(h *history.History) []operation {
-	ops := make([]operation, 0, len(h.Events)/2+1)
-	open := map[int]int{} // process -> position in ops
-	end, keyed := lastTime(h), history.Keyed(h)
+// operationList has the operations of a history, in the order of their invocations. It
+// stores only their events, because there may be many millions.
+type operationList struct {
+	pairs   []history.Pair
+	end     time.Duration
+	keyed   bool
+	clients map[int]string
+}
+
+// The function `operations` pairs the events of clients. The history may be malformed,
+// because there must be a report for every history. An event without a partner becomes a
+// separate operation.
+func operations(h *history.History) *operationList {
+	l := &operationList{make([]history.Pair, 0, len(h.Events)/2+len(h.Events)/64), lastTime(h), history.Keyed(h), h.Clients}
+	open := map[int]int{} // process -> position in pairs
 	for i := range h.Events {
 		e := &h.Events[i]
 		if e.Process < 0 {
 			continue
 		}
 		if e.Kind == history.Invoke {
-			open[e.Process] = len(ops)
-			ops = append(ops, operation{Call: e, Start: e.Time, End: end, Open: true, keyed: keyed, client: h.Clients[e.Process]})
-			continue
-		}
-		at, called := open[e.Process]
-		if !called {
-			at = len(ops)
-			ops = append(ops, operation{Start: e.Time, End: e.Time, keyed: keyed, client: h.Clients[e.Process]})
-		}
-		delete(open, e.Process)
-		o := &ops[at]
-		o.Done = e
-		if e.Kind != history.Info {
-			o.End, o.Open = e.Time, false
+			open[e.Process] = len(l.pairs)
+			l.pairs = append(l.pairs, history.Pair{Invoke: e})
+		} else if at, called := open[e.Process]; called {
+			l.pairs[at].Complete = e
+			delete(open, e.Process)
+		} else {
+			l.pairs = append(l.pairs, history.Pair{Complete: e})
 		}
 	}
-	return ops
+	return l
+}
+
+func (l *operationList) at(i int) operation {
+	o := operation{Call: l.pairs[i].Invoke, Done: l.pairs[i].Complete, End: l.end, keyed: l.keyed, clients: l.clients}
+	o.Start, o.Open = o.firstEvent().Time, o.Call != nil && o.Outcome() == history.Info
+	if !o.Open {
+		o.End = o.Done.Time
+	}
+	return o
+}
+
+// all yields each operation with its position. The operation is valid only until the next one.
+func (l *operationList) all(yield func(int, *operation) bool) {
+	var o operation
+	for i := range l.pairs {
+		if o = l.at(i); !yield(i, &o) {
+			return
+		}
+	}
 }
 
 func lastTime(h *history.History) time.Duration {
@@ -102,8 +122,8 @@ func (o *operation) Label() string { return cutText(string(o.appendLabel(nil)), 
 func (o *operation) Who() string {
 	e := o.firstEvent()
 	who := words.Process(e.Process, "")
-	if o.client != "" {
-		who = "client " + showControls(o.client)
+	if name := o.clients[e.Process]; name != "" {
+		who = "client " + showControls(name)
 	}
 	if e.Node == "" {
 		return who

@@ -15,8 +15,8 @@ func TestLatencyIsWithoutTheWaitForAClient(t *testing.T) {
 		{Index: 0, Time: 5 * time.Second, Due: 2 * time.Second, Kind: history.Invoke, F: "read"},
 		{Index: 1, Time: 6 * time.Second, Kind: history.OK, F: "read"},
 	}}
-	ops := operations(h)
-	drawn, known := ops[0].latency()
+	o := operations(h).at(0)
+	drawn, known := o.latency()
 	r, err := availability.Measure(h)
 	if err != nil || !known || drawn != time.Second || r.Latency[0].Service.P50.Round(time.Second) != drawn {
 		t.Errorf("drawn %v, %+v, %v", drawn, r.Latency, err)

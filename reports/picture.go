@@ -101,8 +101,8 @@ type bucket struct {
 
 type answers struct{ asked, answered int }
 
-func drawPicture(r Run, ops []operation, of map[int]dataFinding, windows []history.Window, witnesses []witness) picture {
-	end := max(lastTime(r.History), time.Millisecond)
+func drawPicture(r Run, ops *operationList, of []dataFinding, windows []history.Window, witnesses []witness) picture {
+	end := max(ops.end, time.Millisecond)
 	x := func(t time.Duration) float64 {
 		return roundCoordinate(timeLeft + (timeRight-timeLeft)*float64(min(max(t, 0), end))/float64(end))
 	}
@@ -128,10 +128,9 @@ func drawPicture(r Run, ops []operation, of map[int]dataFinding, windows []histo
 // countCalls counts each call at the time when it ended. A call with an unknown
 // outcome counts at its start. A cas that found another value counts as ok,
 // because it was answered.
-func countCalls(ops []operation, end time.Duration) []bucket {
+func countCalls(ops *operationList, end time.Duration) []bucket {
 	buckets := make([]bucket, timeBuckets)
-	for i := range ops {
-		o := &ops[i]
+	for _, o := range ops.all {
 		switch o.Outcome() {
 		case history.OK:
 			b := &buckets[bucketAt(o.End, end)]
@@ -162,9 +161,8 @@ func bucketAt(t, end time.Duration) int {
 // countSides counts the calls and answers of each side, by the same rules as
 // the availability measurement. Each call counts at the time when it began.
 // Operations that the system does not support are left out.
-func countSides(buckets []bucket, ops []operation, phases *phase.Timeline, end time.Duration) {
-	for i := range ops {
-		o := &ops[i]
+func countSides(buckets []bucket, ops *operationList, phases *phase.Timeline, end time.Duration) {
+	for _, o := range ops.all {
 		if o.Call == nil || o.Done != nil && o.Done.NotOffered() {
 			continue
 		}
@@ -240,10 +238,12 @@ func witnessFlags(witnesses []witness, x func(time.Duration) float64) []flag {
 
 // drawFindings draws one row for stale reads and one for lost writes, if there
 // were any. The result is the position for the next row.
-func (p *picture) drawFindings(ops []operation, of map[int]dataFinding, end time.Duration, y float64) float64 {
+func (p *picture) drawFindings(ops *operationList, of []dataFinding, end time.Duration, y float64) float64 {
 	var found [lostWrite + 1][timeBuckets]bool
-	for i := range ops {
-		found[of[ops[i].Number()]][bucketAt(ops[i].Start, end)] = true
+	for i, finding := range of {
+		if finding >= staleRead {
+			found[finding][bucketAt(ops.at(i).Start, end)] = true
+		}
 	}
 	for _, row := range []struct {
 		finding     dataFinding

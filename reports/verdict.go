@@ -130,8 +130,11 @@ func measureLoad(r Run) (l load) {
 			l.sent, l.longest = l.sent+1, max(l.longest, e.Time-e.Asked())
 		}
 	}
+	if r.Plan.OpTimeout == 0 {
+		return l
+	}
 	pairs, err := history.Pairs(r.History)
-	if err != nil || r.Plan.OpTimeout == 0 {
+	if err != nil {
 		return l
 	}
 	line := phase.Divide(r.History)

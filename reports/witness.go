@@ -81,7 +81,7 @@ func (w *witness) At() time.Duration {
 // The function `witnesses` returns the anomalies that the checks found, with
 // their operations. The first anomaly of each kind comes first. The other
 // anomalies follow, up to a limit.
-func witnesses(checks []checker.Result, windows []history.Window, ops []operation, stale history.Indexes) []witness {
+func witnesses(checks []checker.Result, windows []history.Window, ops *operationList, stale history.Indexes) []witness {
 	var first, others []witness
 	at := findOperations(checks, ops)
 	for _, c := range checks {
@@ -126,7 +126,7 @@ func withoutTransactions(text string) string {
 
 // findOperations returns the positions of the operations that belong to the
 // anomalies' events.
-func findOperations(checks []checker.Result, ops []operation) map[int]int {
+func findOperations(checks []checker.Result, ops *operationList) map[int]int {
 	at := map[int]int{}
 	for _, c := range checks {
 		for _, a := range c.Anomalies {
@@ -135,8 +135,11 @@ func findOperations(checks []checker.Result, ops []operation) map[int]int {
 			}
 		}
 	}
-	for i := range ops {
-		for _, e := range []*history.Event{ops[i].Call, ops[i].Done} {
+	if len(at) == 0 {
+		return at
+	}
+	for i, p := range ops.pairs {
+		for _, e := range []*history.Event{p.Invoke, p.Complete} {
 			if e == nil {
 				continue
 			}
@@ -148,12 +151,12 @@ func findOperations(checks []checker.Result, ops []operation) map[int]int {
 	return at
 }
 
-func (w *witness) collect(events []int, ops []operation, at map[int]int) {
+func (w *witness) collect(events []int, ops *operationList, at map[int]int) {
 	seen := map[int]bool{}
 	for _, e := range events {
 		if i := at[e]; i >= 0 && !seen[i] {
 			seen[i] = true
-			w.Ops = append(w.Ops, ops[i])
+			w.Ops = append(w.Ops, ops.at(i))
 		}
 	}
 	slices.SortStableFunc(w.Ops, func(a, b operation) int { return int(a.Start - b.Start) })

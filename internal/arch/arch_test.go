@@ -29,7 +29,7 @@ var layers = [][]string{
 	{"linearize/internal"},
 	{"linearize"},
 	{"checker/phase", "checker/operations", "checker/isolation", "checker/internal/versions", "internal/attribution", "internal/settled", "internal/testbrowser"},
-	{"checker/internal/linear/spec", "checker/internal/ranks"},
+	{"checker/internal/linear/spec", "checker/internal/ranks", "checker/internal/place"},
 	{"checker/internal/txn/txnlog", "checker/internal/txn/graph"},
 	{"checker/internal/txn/decide"},
 	{"checker/internal/linear/judge"},

@@ -16,6 +16,9 @@ type Moment struct {
 	Index int
 }
 
+// MomentOf returns the moment of an event.
+func MomentOf(e *history.Event) Moment { return Moment{e.Time, e.Index} }
+
 // Compare returns -1 if m is before n, 1 if it is after n, and else 0.
 func (m Moment) Compare(n Moment) int {
 	return cmp.Or(cmp.Compare(m.At, n.At), cmp.Compare(m.Index, n.Index))
