@@ -51,14 +51,13 @@ func decodeCall[In, Out any](p Pair, keyed bool) (Call[In, Out], error) {
 		Process: first.Process, F: first.F, Node: first.Node,
 		Start: first.Time, End: Forever, Outcome: p.Outcome(), Invoke: -1, Complete: -1,
 	}
-	var key json.RawMessage
 	if keyed {
-		key, _, _ = SplitPair(first.Value)
+		key, _, _ := SplitPair(first.Value)
 		c.Key = string(key)
 	}
 	if e := p.Invoke; e != nil {
 		c.Invoke = e.Index
-		if err := decodeValue(valueWithoutKey(e, key), &c.In); err != nil {
+		if err := decodeValue(valueWithoutKey(e, c.Key), &c.In); err != nil {
 			return c, fmt.Errorf("decode value of event %d (%s %s): %w", e.Index, e.Kind, e.F, err)
 		}
 	}
@@ -71,7 +70,7 @@ func decodeCall[In, Out any](p Pair, keyed bool) (Call[In, Out], error) {
 			c.End = e.Time
 		}
 		if e.Kind == OK {
-			if err := decodeValue(valueWithoutKey(e, key), &c.Out); err != nil {
+			if err := decodeValue(valueWithoutKey(e, c.Key), &c.Out); err != nil {
 				return c, fmt.Errorf("decode value of event %d (%s %s): %w", e.Index, e.Kind, e.F, err)
 			}
 		}

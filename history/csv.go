@@ -91,7 +91,7 @@ func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields) error {
 		if err == io.EOF {
 			return cmp.Or(points.check(), shortened.check())
 		}
-		if wrong := new(csv.ParseError); errors.As(err, &wrong) {
+		if wrong, ok := errors.AsType[*csv.ParseError](err); ok {
 			return &ParseError{Line: header.line + wrong.Line, Col: wrong.Column, Msg: "not CSV: " + wrong.Err.Error()}
 		} else if err != nil {
 			return fmt.Errorf("read history: %w", err)

@@ -164,6 +164,8 @@ type History struct {
 	// its own, and a line with such an answer. Answers is nil if the file has
 	// events, not whole calls.
 	Answers map[string]int32
+	// Table is nil until Seal sets it.
+	Table *Table `json:"-"`
 }
 
 // Timeless returns true if the file had no times. The time of each event is

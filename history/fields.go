@@ -49,30 +49,11 @@ const (
 	fieldError
 )
 
+// fieldOf returns the field with this name, or 0.
 func fieldOf(name string) field {
-	switch name {
-	case "index":
-		return fieldIndex
-	case "time":
-		return fieldTime
-	case "due":
-		return fieldDue
-	case "process":
-		return fieldProcess
-	case "type":
-		return fieldType
-	case "f":
-		return fieldF
-	case "node":
-		return fieldNode
-	case "key":
-		return fieldKey
-	case "value":
-		return fieldValue
-	case "refusal":
-		return fieldRefusal
-	case "error":
-		return fieldError
+	names := []string{"index", "time", "due", "process", "type", "f", "node", "key", "value", "refusal", "error"}
+	if at := slices.Index(names, name); at >= 0 {
+		return 1 << at
 	}
 	return 0
 }

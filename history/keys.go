@@ -28,8 +28,8 @@ type KeyHistory struct {
 // If a key is a list, a map or null, it counts as a key only if some read was
 // invoked with [key, null].
 func Keyed(h *History) bool {
-	if h.HasKeys {
-		return true
+	if h.HasKeys || h.sealed() {
+		return h.HasKeys || h.Table.keyed
 	}
 	some, odd, asks := false, false, false
 	only := CompletionOnly(h)
@@ -120,7 +120,7 @@ func SplitKeys(h *History) []KeyHistory {
 			continue
 		}
 		e := h.Events[i]
-		e.Value = valueWithoutKey(&e, json.RawMessage(keys[k]))
+		e.Value = valueWithoutKey(&e, keys[k])
 		out[k].History.Events = append(out[k].History.Events, e)
 	}
 	return out
@@ -161,11 +161,11 @@ func keysOf(h *History) (of []int32, keys []string, counts []int) {
 
 // valueWithoutKey returns the event's value without the key. If a completion
 // did not repeat the key, valueWithoutKey returns the value unchanged.
-func valueWithoutKey(e *Event, key json.RawMessage) json.RawMessage {
-	if key == nil {
+func valueWithoutKey(e *Event, key string) json.RawMessage {
+	if key == "" {
 		return e.Value
 	}
-	if k, v, ok := SplitPair(e.Value); ok && string(k) == string(key) {
+	if k, v, ok := SplitPair(e.Value); ok && string(k) == key {
 		return v
 	}
 	return e.Value
@@ -177,10 +177,8 @@ func SplitPair(v json.RawMessage) (a, b json.RawMessage, ok bool) {
 	if len(v) == 0 || v[0] != '[' {
 		return nil, nil, false
 	}
-	if i := skipDigits(v, 1); i > 1 && i+2 < len(v) && v[i] == ',' && v[len(v)-1] == ']' && (v[1] != '0' || i == 2) { // the usual key
-		if b = v[i+1 : len(v)-1]; string(b) == "null" || b[0] != '0' && skipDigits(b, 0) == len(b) {
-			return v[1:i], b, true
-		}
+	if i := skipSimple(v, 1); i > 1 && i+2 < len(v) && v[i] == ',' && v[len(v)-1] == ']' && skipSimple(v, i+1) == len(v)-1 {
+		return v[1:i], v[i+1 : len(v)-1], true
 	}
 	i, ok := skipValue(v, 1)
 	if ok && i < len(v) && v[i] == ',' {
@@ -189,7 +187,7 @@ func SplitPair(v json.RawMessage) (a, b json.RawMessage, ok bool) {
 			return v[1:i], v[i+1 : j], true
 		}
 	}
-	if ok && i < len(v) && (v[i] == ']' || v[i] == ',') && !hasSpace(v) {
+	if ok && i < len(v) && (v[i] == ']' || v[i] == ',') && !slices.ContainsFunc(v, isBlank) {
 		return nil, nil, false
 	}
 	var parts []json.RawMessage
@@ -199,11 +197,21 @@ func SplitPair(v json.RawMessage) (a, b json.RawMessage, ok bool) {
 	return parts[0], parts[1], true
 }
 
-func hasSpace(v json.RawMessage) bool {
-	for _, c := range v {
-		if c == ' ' || c == '\n' || c == '\t' || c == '\r' {
-			return true
+// skipSimple is a faster skipValue for natural numbers, null and plain texts. For any
+// other value, it returns i.
+func skipSimple(b []byte, i int) int {
+	switch {
+	case i == len(b):
+	case b[i] == '0':
+		return i + 1
+	case b[i] == 'n':
+		i, _ = skipWord(b, i, "null")
+	case b[i] != '"':
+		return skipDigits(b, i)
+	default:
+		if end := skipPlain(b, i+1); end < len(b) && b[end] == '"' {
+			return end + 1
 		}
 	}
-	return false
+	return i
 }

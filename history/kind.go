@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -35,15 +36,6 @@ func (k *Kind) UnmarshalText(b []byte) error {
 }
 
 func kindOf(name string) (Kind, bool) {
-	switch strings.TrimPrefix(name, ":") {
-	case "invoke":
-		return Invoke, true
-	case "ok":
-		return OK, true
-	case "fail":
-		return Fail, true
-	case "info":
-		return Info, true
-	}
-	return 0, false
+	at := slices.Index(kindNames[:], strings.TrimPrefix(name, ":"))
+	return Kind(max(at, 0)), at >= 0
 }

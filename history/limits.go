@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"math"
+	"slices"
 
 	"github.com/capstan-dev/capstan/internal/memory"
 )
@@ -90,22 +92,42 @@ func (s *historyBuilder) makeRoom(r *record) error {
 			all = min(all, float64(s.memory/eventBytes))
 		}
 		s.events = append(memory.Large[Event](0, max(int(all), n+n/16)+checkEvery), s.events...)
+		if s.keys != nil {
+			s.keys = slices.Grow(s.keys, cap(s.events)-n)
+		}
 	}
 	return nil
 }
 
-// valueStore copies values into large chunks of memory.
+// valueStore copies values into large chunks of memory. Most short values are equal to a
+// recent one, and share its memory.
 type valueStore struct {
-	chunk []byte
-	size  int64
+	chunk  []byte
+	size   int64
+	recent []json.RawMessage // by hash
+	seed   maphash.Seed
 }
 
-const chunkSize = 64 << 10
+const chunkSize, maxShared = 64 << 10, 64
 
 func (s *valueStore) keep(v []byte) json.RawMessage {
 	if isNull(v) {
 		return jsonNull
 	}
+	if len(v) > maxShared {
+		return s.copyOf(v)
+	}
+	if s.recent == nil {
+		s.recent, s.seed = make([]json.RawMessage, 1<<12), maphash.MakeSeed()
+	}
+	recent := &s.recent[maphash.Bytes(s.seed, v)%uint64(len(s.recent))]
+	if !bytes.Equal(*recent, v) {
+		*recent = s.copyOf(v)
+	}
+	return *recent
+}
+
+func (s *valueStore) copyOf(v []byte) json.RawMessage {
 	s.size += int64(len(v))
 	if len(v) > chunkSize/8 {
 		return bytes.Clone(v)

@@ -57,10 +57,14 @@ func (e *MalformedError) Error() string {
 	return fmt.Sprintf("%s: event %d (process %d, %s %s): %s", at, e.Event.Index, e.Event.Process, e.Event.Kind, e.Event.F, e.Msg)
 }
 
+func (e *Event) malformed(format string, args ...any) error {
+	return &MalformedError{Event: *e, Msg: fmt.Sprintf(format, args...)}
+}
+
 // UnknownOp returns the error for an operation that a model does not know. Such
 // a call must not be ignored, because its effect is unknown.
 func (p Pair) UnknownOp(model string, verbs ...string) error {
-	return &MalformedError{Event: *p.firstEvent(), Msg: fmt.Sprintf("f: %s does not know %q; it knows %s", model, p.F(), strings.Join(verbs, ", "))}
+	return p.firstEvent().malformed("f: %s does not know %q; it knows %s", model, p.F(), strings.Join(verbs, ", "))
 }
 
 // Repeats returns an error if the invocation and the acknowledgement have
@@ -71,7 +75,7 @@ func (p Pair) Repeats() error {
 	if p.Invoke == nil || p.Outcome() != OK || isNull(p.Complete.Value) || string(p.Complete.Value) == string(p.Invoke.Value) {
 		return nil
 	}
-	return &MalformedError{Event: *p.Complete, Msg: fmt.Sprintf("value: %.60s is acknowledged, but %.60s was invoked at event %d", p.Complete.Value, p.Invoke.Value, p.Invoke.Index)}
+	return p.Complete.malformed("value: %.60s is acknowledged, but %.60s was invoked at event %d", p.Complete.Value, p.Invoke.Value, p.Invoke.Index)
 }
 
 // Repeats returns an error if a call of one of the given operations has
@@ -110,7 +114,7 @@ func CompletionOnly(h *History) bool {
 // then also returns the calls before the error. After an info event, a process
 // may make another call.
 func Pairs(h *History) ([]Pair, error) {
-	pairs := make([]Pair, 0, len(h.Events)/2+len(h.Events)/64)
+	pairs := make([]Pair, 0, h.likelyCalls())
 	if CompletionOnly(h) {
 		for i := range h.Events {
 			if e := &h.Events[i]; e.Process != Nemesis {
@@ -119,30 +123,68 @@ func Pairs(h *History) ([]Pair, error) {
 		}
 		return pairs, nil
 	}
-	var open byProcess[int] // 1 + the position in pairs
-	for i := range h.Events {
-		e := &h.Events[i]
+	err := h.pairUp(func(call, at int, p Pair) error {
+		if p.Complete == nil {
+			pairs = append(pairs, p)
+		}
+		pairs[call] = p
+		return nil
+	})
+	return pairs, err
+}
+
+func (h *History) likelyCalls() int { return len(h.Events)/2 + len(h.Events)/64 }
+
+// EachPair calls `use` with each call, until there is an error. Unlike Pairs, it needs
+// invocations, and no memory. The calls come in the order of their completions, and those
+// without a completion come last.
+func (h *History) EachPair(use func(Pair) error) error {
+	var open byProcess[Pair]
+	err := h.pairUp(func(_, _ int, p Pair) error {
+		if *open.of(p.Invoke.Process) = p; p.Complete == nil {
+			return nil
+		}
+		return use(p)
+	})
+	for _, p := range open.all() {
+		if err == nil && p.Invoke != nil && p.Complete == nil {
+			err = use(p)
+		}
+	}
+	return err
+}
+
+// pairUp calls `use` for each event of a client, with the number of its call, its position,
+// and what is known of the call so far. Calls are numbered in the order of their invocations.
+func (h *History) pairUp(use func(call, at int, p Pair) error) error {
+	type inFlight struct {
+		call   int
+		invoke *Event
+	}
+	var open byProcess[inFlight]
+	for at, calls := 0, 0; at < len(h.Events); at++ {
+		e := &h.Events[at]
 		if e.Process == Nemesis {
 			continue
 		}
-		call := open.of(e.Process)
-		at, busy := *call-1, *call > 0
-		if e.Kind == Invoke {
-			if busy {
-				return pairs, &MalformedError{Event: *e, Msg: fmt.Sprintf("the process invokes again while its call of event %d is in flight", pairs[at].Invoke.Index)}
-			}
-			pairs = append(pairs, Pair{Invoke: e})
-			*call = len(pairs)
-			continue
+		current := open.of(e.Process)
+		p := Pair{Invoke: current.invoke, Complete: e}
+		switch {
+		case e.Kind == Invoke && p.Invoke != nil:
+			return e.malformed("the process invokes again while its call of event %d is in flight", p.Invoke.Index)
+		case e.Kind == Invoke:
+			p, *current = Pair{Invoke: e}, inFlight{calls, e}
+			calls++
+		case p.Invoke == nil:
+			return e.malformed("the process has no call in flight that this could complete")
+		case p.Invoke.F != e.F:
+			return e.malformed("completes %s, which was invoked at event %d", p.Invoke.F, p.Invoke.Index)
+		default:
+			current.invoke = nil
 		}
-		if !busy {
-			return pairs, &MalformedError{Event: *e, Msg: "the process has no call in flight that this could complete"}
+		if err := use(current.call, at, p); err != nil {
+			return err
 		}
-		if inv := pairs[at].Invoke; inv.F != e.F {
-			return pairs, &MalformedError{Event: *e, Msg: fmt.Sprintf("completes %s, which was invoked at event %d", inv.F, inv.Index)}
-		}
-		pairs[at].Complete = e
-		*call = 0
 	}
-	return pairs, nil
+	return nil
 }

@@ -1,5 +1,10 @@
 package history
 
+import (
+	"maps"
+	"slices"
+)
+
 // byProcess holds a value for each process. It is faster than a map, because
 // processes almost always have small numbers.
 type byProcess[T any] struct {
@@ -27,4 +32,13 @@ func (b *byProcess[T]) add(process int) *T {
 		b.large[process] = new(T)
 	}
 	return b.large[process]
+}
+
+// all returns the values of all processes, with some zero values between them.
+func (b *byProcess[T]) all() []T {
+	out := slices.Clone(b.small)
+	for _, process := range slices.Sorted(maps.Keys(b.large)) {
+		out = append(out, *b.large[process])
+	}
+	return out
 }

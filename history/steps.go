@@ -2,7 +2,6 @@ package history
 
 import (
 	"encoding/json"
-	"fmt"
 	"strings"
 )
 
@@ -21,14 +20,14 @@ func (p Pair) CheckSteps() error {
 	}
 	asked, done := elements(p.Invoke.Value), elements(p.Complete.Value)
 	if !isSteps(p.Invoke.Value) || !isSteps(p.Complete.Value) {
-		return &MalformedError{Event: *p.Complete, Msg: fmt.Sprintf("value: %.60s does not complete %.60s, which was invoked at event %d", p.Complete.Value, p.Invoke.Value, p.Invoke.Index)}
+		return p.Complete.malformed("value: %.60s does not complete %.60s, which was invoked at event %d", p.Complete.Value, p.Invoke.Value, p.Invoke.Index)
 	}
 	if len(asked) != len(done) {
-		return &MalformedError{Event: *p.Complete, Msg: fmt.Sprintf("value: it has %d micro-operations, but %d were invoked at event %d", len(done), len(asked), p.Invoke.Index)}
+		return p.Complete.malformed("value: it has %d micro-operations, but %d were invoked at event %d", len(done), len(asked), p.Invoke.Index)
 	}
 	for i := range asked {
 		if !sameStep(asked[i], done[i]) {
-			return &MalformedError{Event: *p.Complete, Msg: fmt.Sprintf("value: %.60s does not complete the micro-operation that was invoked at event %d, %.60s", done[i], p.Invoke.Index, asked[i])}
+			return p.Complete.malformed("value: %.60s does not complete the micro-operation that was invoked at event %d, %.60s", done[i], p.Invoke.Index, asked[i])
 		}
 	}
 	return nil

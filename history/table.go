@@ -3,8 +3,8 @@ package history
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"runtime"
+	"slices"
 )
 
 // Table lists the calls of the clients by independent key, in the order of
@@ -15,68 +15,54 @@ type Table struct {
 	// has no independent keys, there is one empty key.
 	Keys []string
 
-	h        *History
-	keyed    bool
-	first    []int32 // for each key, the index of its first call
-	invoke   []int32 // for each call, the position of its invocation in h.Events
-	complete []int32 // for each call, the position of its completion, or -1 if there is none
+	h     *History
+	keyed bool
+	first []int32 // for each key, the index of its first call
+	calls []span
 }
+
+// span has the positions of the events of a call. complete is -1 if there is no completion.
+type span struct{ invoke, complete int32 }
+
+// Seal returns the table of a history whose events will not change anymore. From now on,
+// NewTable returns this table, so that all checks and measures share it. A copy of a
+// History is not sealed.
+func (h *History) Seal() (t *Table, err error) {
+	h.Table, err = NewTable(h)
+	return h.Table, err
+}
+
+func (h *History) sealed() bool { return h.Table != nil && h.Table.h == h }
 
 // NewTable matches the invocations and completions of a history. NewTable
 // returns the same errors as Pairs and CheckKeys.
 func NewTable(h *History) (*Table, error) {
-	t := &Table{h: h, keyed: Keyed(h)}
+	if h.sealed() {
+		return h.Table, nil
+	}
+	t := &Table{h: h, keyed: Keyed(h), calls: make([]span, 0, h.likelyCalls())}
 	if !t.keyed { // otherwise all operations have a key
 		if err := CheckKeys(h); err != nil {
 			return nil, err
 		}
+		t.Keys = []string{""}
 	}
-	of, err := t.pairUp()
+	of, numbers := make([]int32, 0, h.likelyCalls()), map[string]int32{} // of has the key of each call
+	err := h.pairUp(func(call, at int, p Pair) error {
+		if p.Complete == nil {
+			t.calls, of = append(t.calls, span{int32(at), -1}), append(of, t.keyNumber(p.Invoke, numbers))
+		} else if key := t.otherKey(p.Complete, t.Keys[of[call]]); key != nil {
+			return p.Complete.malformed("key: %.60s, but event %d invoked this operation on %.60s", key, p.Invoke.Index, t.Keys[of[call]])
+		} else {
+			t.calls[call].complete = int32(at)
+		}
+		return nil
+	})
 	if err != nil {
 		return nil, err
 	}
 	t.groupByKey(of)
 	return t, nil
-}
-
-// pairUp fills in the fields invoke and complete, and returns the number of
-// each call's key. The calls are in the order of their invocations.
-func (t *Table) pairUp() (of []int32, err error) {
-	at := map[string]int32{}  // key -> its number
-	var open byProcess[int32] // 1 + the number of the call
-	calls := len(t.h.Events)/2 + len(t.h.Events)/64
-	t.invoke, t.complete, of = make([]int32, 0, calls), make([]int32, 0, calls), make([]int32, 0, calls)
-	if !t.keyed {
-		t.Keys = []string{""}
-	}
-	for i := range t.h.Events {
-		e := &t.h.Events[i]
-		if e.Process == Nemesis {
-			continue
-		}
-		current := open.of(e.Process)
-		call, busy := *current-1, *current > 0
-		switch {
-		case e.Kind == Invoke && busy:
-			return nil, &MalformedError{Event: *e, Msg: fmt.Sprintf("the process invokes again while its call of event %d is in flight", t.h.Events[t.invoke[call]].Index)}
-		case e.Kind == Invoke:
-			*current = int32(len(t.invoke)) + 1
-			t.invoke, t.complete = append(t.invoke, int32(i)), append(t.complete, -1)
-			of = append(of, t.keyNumber(e, at))
-		case !busy:
-			return nil, &MalformedError{Event: *e, Msg: "the process has no call in flight that this could complete"}
-		default:
-			if inv := &t.h.Events[t.invoke[call]]; inv.F != e.F {
-				return nil, &MalformedError{Event: *e, Msg: fmt.Sprintf("completes %s, which was invoked at event %d", inv.F, inv.Index)}
-			}
-			if key := t.otherKey(e, t.Keys[of[call]]); key != nil {
-				return nil, &MalformedError{Event: *e, Msg: fmt.Sprintf("key: %.60s, but event %d invoked this operation on %.60s", key, t.h.Events[t.invoke[call]].Index, t.Keys[of[call]])}
-			}
-			t.complete[call] = int32(i)
-			*current = 0
-		}
-	}
-	return of, nil
 }
 
 // otherKey returns the key of a completion, or nil if it is equal to the given
@@ -106,8 +92,8 @@ func (t *Table) keyNumber(e *Event, at map[string]int32) int32 {
 	return n
 }
 
-// groupByKey sorts the calls by key with a counting sort. The calls of one key
-// keep their order.
+// groupByKey sorts the calls by key with a counting sort, in place. The calls of one
+// key keep their order.
 func (t *Table) groupByKey(of []int32) {
 	t.first = make([]int32, len(t.Keys)+1)
 	for _, k := range of {
@@ -116,16 +102,16 @@ func (t *Table) groupByKey(of []int32) {
 	for k := range t.Keys {
 		t.first[k+1] += t.first[k]
 	}
-	if len(t.Keys) == 1 {
-		return
-	}
-	next := append([]int32(nil), t.first...)
-	invoke, complete := make([]int32, len(of)), make([]int32, len(of))
+	next, to := slices.Clone(t.first), of
 	for i, k := range of {
-		invoke[next[k]], complete[next[k]] = t.invoke[i], t.complete[i]
+		to[i] = next[k]
 		next[k]++
 	}
-	t.invoke, t.complete = invoke, complete
+	for i := range to {
+		for j := to[i]; int(j) != i; j = to[i] {
+			t.calls[i], t.calls[j], to[i], to[j] = t.calls[j], t.calls[i], to[j], j
+		}
+	}
 }
 
 // Len returns the number of calls on a key.
@@ -137,8 +123,8 @@ func (t *Table) Pair(key, n int) Pair {
 	if n%readAhead == 0 && len(t.Keys) > 1 {
 		t.touch(at, min(at+readAhead, int(t.first[key+1])))
 	}
-	p := Pair{Invoke: &t.h.Events[t.invoke[at]]}
-	if c := t.complete[at]; c >= 0 {
+	p := Pair{Invoke: &t.h.Events[t.calls[at].invoke]}
+	if c := t.calls[at].complete; c >= 0 {
 		p.Complete = &t.h.Events[c]
 	}
 	return p
@@ -150,8 +136,8 @@ const readAhead = 64
 // and this loop waits for many of them at once. This halves the time of most checks.
 func (t *Table) touch(from, to int) {
 	sum := 0
-	for _, positions := range [][]int32{t.invoke[from:to], t.complete[from:to]} {
-		for _, at := range positions {
+	for _, call := range t.calls[from:to] {
+		for _, at := range [...]int32{call.invoke, call.complete} {
 			if e := &t.h.Events[max(at, 0)]; len(e.Value) > 0 {
 				sum += int(e.Time) + int(e.Kind) + int(e.Value[0])
 			}
@@ -163,8 +149,8 @@ func (t *Table) touch(from, to int) {
 // Interval returns the positions of the invocation and the completion of the
 // n-th call on a key. `end` is -1 if the call has no completion.
 func (t *Table) Interval(key, n int) (begin, end int) {
-	at := int(t.first[key]) + n
-	return int(t.invoke[at]), int(t.complete[at])
+	call := t.calls[int(t.first[key])+n]
+	return int(call.invoke), int(call.complete)
 }
 
 // WithoutKey returns a call on a key, with values that do not contain the key.
@@ -182,11 +168,5 @@ func (t *Table) WithoutKey(key int, p Pair) Pair {
 
 // Value returns an event's value without the key.
 func (t *Table) Value(key int, e *Event) json.RawMessage {
-	if !t.keyed {
-		return e.Value
-	}
-	if k, v, ok := SplitPair(e.Value); ok && string(k) == t.Keys[key] {
-		return v
-	}
-	return e.Value
+	return valueWithoutKey(e, t.Keys[key])
 }

@@ -1,6 +1,8 @@
 package history_test
 
 import (
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/capstan-dev/capstan/history"
@@ -52,5 +54,41 @@ func TestTable(t *testing.T) {
 	h.Events[5].F = "read"
 	if _, err := history.NewTable(h); err == nil {
 		t.Error("a read completes a write")
+	}
+}
+
+func TestSealedHistorySharesItsTable(t *testing.T) {
+	h := &history.History{Events: []history.Event{
+		{Kind: history.Invoke, F: "write", Value: []byte(`["a",1]`)},
+		{Index: 1, Kind: history.OK, F: "write", Value: []byte(`["a",1]`)},
+	}}
+	sealed, err := h.Seal()
+	if again, _ := history.NewTable(h); err != nil || again != sealed {
+		t.Fatalf("got another table, or the error %v", err)
+	}
+	changed := *h
+	changed.Events = []history.Event{{Kind: history.Invoke, F: "write", Value: []byte(`1`)}}
+	if own, err := history.NewTable(&changed); err != nil || own.Keys[0] != "" || history.Keyed(&changed) {
+		t.Fatalf("a changed copy has the keys %q, or the error %v", own.Keys, err)
+	}
+}
+
+func TestEachPairFindsTheCallsOfPairs(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 2000 {
+		h, busy := &history.History{}, map[int]bool{}
+		for i := range random.IntN(12) {
+			e := history.Event{Index: i, F: "read", Process: []int{history.Nemesis, 0, 3, 1 << 20}[random.IntN(4)]}
+			if busy[e.Process] {
+				e.Kind = history.OK + history.Kind(random.IntN(3))
+			}
+			busy[e.Process], h.Events = !busy[e.Process], append(h.Events, e)
+		}
+		var got []history.Pair
+		err := h.EachPair(func(p history.Pair) error { got = append(got, p); return nil })
+		slices.SortFunc(got, func(a, b history.Pair) int { return a.Invoke.Index - b.Invoke.Index })
+		if want, _ := history.Pairs(h); err != nil || !slices.Equal(got, want) {
+			t.Fatalf("%v: got %v and %v, want %v", h.Events, got, err, want)
+		}
 	}
 }

@@ -18,10 +18,7 @@ func (f Form) Rewrite(model string, h *history.History, s *Survey) error {
 		splitKeys(h)
 	}
 	keyed := history.Keyed(h)
-	if err := f.readArguments(model, h, keyed); err != nil {
-		return err
-	}
-	if err := f.readAnswers(model, h, keyed); err != nil {
+	if err := f.readCalls(model, h, keyed); err != nil {
 		return err
 	}
 	for _, o := range s.Ops {

@@ -54,7 +54,7 @@ func Check(ctx context.Context, f *history.File, o Options) (res reports.Results
 		return Unread(path, errors.New("the history has no operation of a client")), readErr
 	}
 	m, err := o.ResolveModel(h)
-	t, bad := history.NewTable(h)
+	t, bad := h.Seal()
 	if bad != nil && !history.CompletionOnly(h) {
 		err = bad // this error may be the reason why no model fits
 	} else if err != nil && bad == nil {
@@ -125,7 +125,7 @@ func (o Options) judgeOperations(ctx context.Context, path string, m Model, h *h
 	}
 	recorded.Clients = h.Clients // begin may have added one
 	if h != recorded {
-		t, _ = history.NewTable(h) // the check itself reports an error
+		t, _ = h.Seal() // the check itself reports an error
 	}
 	c, err := o.checker(m)
 	if err != nil {
