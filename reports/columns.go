@@ -8,7 +8,6 @@ import (
 	"html/template"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/klauspost/compress/gzip"
@@ -22,7 +21,15 @@ import (
 // of the compression, a million operations fit into a page.
 type column struct {
 	Name string
-	Text template.HTML // base64 of gzip
+	Text pieces // base64 of gzip
+}
+
+// pieces is a long text that never has to be copied as a whole.
+type pieces []template.HTML
+
+func (p *pieces) Write(b []byte) (int, error) {
+	*p = append(*p, template.HTML(b))
+	return len(b), nil
 }
 
 // The type `names` is a table that assigns a number to each text, in the order
@@ -195,14 +202,14 @@ func (o *operation) state(f dataFinding) uint64 {
 // compressed texts are hardly smaller.
 const goodForText = 5
 
-// packer compresses a column while it is written. All its writers end in a
-// strings.Builder, which returns no errors.
+// packer compresses a column while it is written. All its writers end in memory, so
+// they return no errors.
 type packer struct {
 	*bufio.Writer
 	name    string
 	zip     *gzip.Writer
 	encoder io.Closer
-	text    strings.Builder
+	text    pieces
 }
 
 func newPacker(name string, level int) *packer {
@@ -234,5 +241,5 @@ func (p *packer) finish() column {
 	p.Flush()
 	p.zip.Close()
 	p.encoder.Close()
-	return column{p.name, template.HTML(p.text.String())}
+	return column{p.name, p.text}
 }

@@ -83,11 +83,25 @@ func HTML(w io.Writer, r Run) error {
 	if err != nil {
 		return err
 	}
+	if b, inMemory := w.(*bytes.Buffer); inMemory {
+		b.Grow(p.likelySize())
+	}
 	out := bufio.NewWriter(w)
 	if err := cmp.Or(t.Execute(controlShower{out}, p), out.Flush()); err != nil {
 		return fmt.Errorf("write report: %w", err)
 	}
 	return nil
+}
+
+// likelySize estimates the length of the page. Only the columns can be very long.
+func (p *page) likelySize() int {
+	size := 1 << 20
+	for _, c := range p.Columns {
+		for _, piece := range c.Text {
+			size += len(piece)
+		}
+	}
+	return size
 }
 
 // controlShower applies ShowControlsInPage to each write. A template writes whole characters.

@@ -131,21 +131,24 @@ func drawPicture(r Run, ops *operationList, of []dataFinding, windows []history.
 func countCalls(ops *operationList, end time.Duration) []bucket {
 	buckets := make([]bucket, timeBuckets)
 	for _, o := range ops.all {
-		switch o.Outcome() {
-		case history.OK:
-			b := &buckets[bucketAt(o.End, end)]
-			b.ok++
-			if d, known := o.latency(); known {
-				b.latencies = append(b.latencies, d)
-			}
-		case history.Fail:
-			if o.Done.Answered() {
-				buckets[bucketAt(o.End, end)].ok++
-			} else {
-				buckets[bucketAt(o.End, end)].fail++
-			}
-		default:
+		switch {
+		case o.Outcome() == history.Info:
 			buckets[bucketAt(o.Start, end)].info++
+		case o.Done.Answered():
+			buckets[bucketAt(o.End, end)].ok++
+		default:
+			buckets[bucketAt(o.End, end)].fail++
+		}
+	}
+	free := make([]time.Duration, len(ops.pairs)) // one block, so that lists need not grow
+	for i := range buckets {
+		b := &buckets[i]
+		b.latencies, free = free[:0:b.ok], free[b.ok:]
+	}
+	for _, o := range ops.all {
+		if d, known := o.latency(); known && o.Outcome() == history.OK {
+			b := &buckets[bucketAt(o.End, end)]
+			b.latencies = append(b.latencies, d)
 		}
 	}
 	for i := range buckets {
@@ -476,8 +479,9 @@ func rows(buckets []bucket, windows []history.Window, end time.Duration) []timel
 	const lines = 30
 	per := (len(buckets) + lines - 1) / lines
 	var out []timelineRow
+	var b bucket
 	for i := 0; i < len(buckets); i += per {
-		var b bucket
+		b = bucket{latencies: b.latencies[:0]}
 		for _, c := range buckets[i:min(i+per, len(buckets))] {
 			b.ok, b.fail, b.info = b.ok+c.ok, b.fail+c.fail, b.info+c.info
 			b.latencies = append(b.latencies, c.latencies...)

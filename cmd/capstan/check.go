@@ -242,6 +242,9 @@ func (a *app) checkFile(path string, o recorded.Options, report string) (res rep
 	}
 	defer f.Close()
 	o.Note = func(s string) { fmt.Fprintf(a.err, "note: %s\n", s) }
+	if report != "" {
+		o = o.ForReport()
+	}
 	p.Step("judging the history")
 	res, err = recorded.Check(a.stop, f, o)
 	if report == "" || len(res.Checks) == 0 {

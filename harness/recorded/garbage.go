@@ -15,6 +15,8 @@ func tuneGarbageCollector(f *history.File) (reset func()) {
 	percent := usual
 	if f.Size() < 8<<20 {
 		percent = 400
+	} else if f.Size() > 512<<20 {
+		percent = 10
 	} else if f.Size() > 16<<20 {
 		percent = 25
 	}

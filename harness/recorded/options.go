@@ -72,7 +72,8 @@ type Options struct {
 	// Note, if set, is called with each assumption about a file.
 	Note func(string)
 
-	begun bool // the first content of the objects is in the history, see begin
+	begun bool         // the first content of the objects is in the history, see begin
+	kept  *keptHistory // see ForReport
 }
 
 func (o Options) note(format string, args ...any) {

@@ -48,6 +48,7 @@ func Check(ctx context.Context, f *history.File, o Options) (res reports.Results
 	if readErr != nil && (h == nil || len(h.Events) == 0) {
 		return Unread(path, readErr), readErr
 	}
+	o.kept.keep(f, h)
 	o.noteOrder(path, h.Sorted)
 	defer func() { o.nameClients(&res, err, h.Clients) }()
 	if !slices.ContainsFunc(h.Events, func(e history.Event) bool { return e.Process >= 0 }) {

@@ -2,6 +2,8 @@ package recorded
 
 import (
 	"fmt"
+	"hash/maphash"
+	"math/bits"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -17,9 +19,13 @@ import (
 // the check.
 func Report(dir string, f *history.File, o Options, res reports.Results, version, command string) (reports.Run, error) {
 	defer tuneGarbageCollector(f)()
-	runtime.GC() // the history of the check is no longer needed, so the next one can have its memory
 	r := reports.Run{Dir: plan.Dir(dir), Results: res}
-	h, _, err := f.Read(o.Ignore...)
+	h := o.kept.take(f)
+	runtime.GC() // the report can have the memory of the check
+	var err error
+	if h == nil {
+		h, _, err = f.Read(o.Ignore...)
+	}
 	if len(h.Events) == 0 {
 		return r, fmt.Errorf("write report: %w", err)
 	}
@@ -48,6 +54,50 @@ func Report(dir string, f *history.File, o Options, res reports.Results, version
 	}
 	r.Plan, r.History.Clients = info.Recorded.Plan(), res.Clients
 	return r, reports.WriteAll(r)
+}
+
+// ForReport returns options with which Check leaves its history to Report. Report then reads
+// the file again only if the check has changed the events. They serve one file at a time.
+func (o Options) ForReport() Options {
+	o.kept = &keptHistory{seed: maphash.MakeSeed()}
+	return o
+}
+
+// keptHistory is a history with the hash that it had when it was read. A nil one keeps nothing.
+type keptHistory struct {
+	file *history.File
+	h    *history.History
+	seed maphash.Seed
+	sum  uint64
+}
+
+func (k *keptHistory) keep(f *history.File, h *history.History) {
+	if k != nil {
+		k.file, k.h, k.sum = f, h, k.hash(h)
+	}
+}
+
+// take returns the events of a file as they were read, or nil.
+func (k *keptHistory) take(f *history.File) *history.History {
+	if k == nil || k.file != f {
+		return nil
+	}
+	h := k.h
+	if k.file, k.h = nil, nil; k.hash(h) != k.sum {
+		return nil
+	}
+	return &history.History{Events: h.Events}
+}
+
+func (k *keptHistory) hash(h *history.History) (sum uint64) {
+	for i := range h.Events {
+		e := &h.Events[i]
+		for _, n := range [...]uint64{uint64(e.Index), uint64(e.Time), uint64(e.Due), uint64(e.Process), uint64(e.Kind), uint64(e.Refusal),
+			maphash.String(k.seed, e.F), maphash.String(k.seed, e.Node), maphash.Bytes(k.seed, e.Value), maphash.String(k.seed, e.Err)} {
+			sum = bits.RotateLeft64((sum^n)*0x9e3779b97f4a7c15, 31)
+		}
+	}
+	return sum
 }
 
 // CanReport returns an error if a folder contains a run that capstan made

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -35,6 +36,28 @@ func TestReportOfAHistory(t *testing.T) {
 		}
 		if _, err := recorded.Report(dir, f, o, res, "1", "check"); err == nil {
 			t.Errorf("%s cannot be written, but there is no error", file.Name())
+		}
+	}
+}
+
+// The check renames put to write. The report has the file's own words in any case.
+func TestReportHasTheRecordedEvents(t *testing.T) {
+	for _, name := range []string{"write", "put"} {
+		f := openHistory(t, strings.ReplaceAll(`{"process":0,"type":"invoke","f":"F","value":1}
+{"process":0,"type":"ok","f":"F","value":1}
+{"process":1,"type":"invoke","f":"read","value":null}
+{"process":1,"type":"ok","f":"read","value":1}`, "F", name))
+		o := recorded.Options{Model: "register", Timeout: time.Hour, Memory: 1 << 30}.ForReport()
+		res, err := recorded.Check(t.Context(), f, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if name == "write" {
+			f.Close() // so it cannot be read again
+		}
+		r, err := recorded.Report(t.TempDir(), f, o, res, "1", "check")
+		if err != nil || r.History.Events[0].F != name {
+			t.Errorf("%s: %+v, %v", name, r.History, err)
 		}
 	}
 }
