@@ -54,6 +54,21 @@ func (f *Finds) Result(reason string, data any) (Result, error) {
 	return r, nil
 }
 
+// Totals returns the number of anomalies of each kind. Most checks describe only the first
+// ones, and count all in their data, in the field "found" or "counts".
+func (r Result) Totals() map[string]int {
+	var all struct{ Found, Counts map[string]int }
+	_ = json.Unmarshal(r.Data, &all) // other data has no totals
+	totals := map[string]int{}
+	for _, a := range r.Anomalies {
+		totals[a.Kind]++
+	}
+	for kind, n := range totals {
+		totals[kind] = max(n, all.Found[kind], all.Counts[kind])
+	}
+	return totals
+}
+
 // DescribeProcess returns text that names the process of an event, and its node
 // if it has one.
 func DescribeProcess(e *history.Event) string { return words.Process(e.Process, e.Node) }

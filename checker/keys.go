@@ -2,6 +2,7 @@ package checker
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -35,7 +36,7 @@ func (p perKey) Check(ctx context.Context, h *history.History) (Result, error) {
 			faults = append(faults, e)
 		}
 	}
-	res := Result{}
+	res, totals := Result{}, map[string]int{}
 	first, count := map[Verdict]string{}, map[Verdict]int{}
 	for _, k := range keys {
 		k.History.Events = append(k.History.Events, faults...)
@@ -48,6 +49,9 @@ func (p perKey) Check(ctx context.Context, h *history.History) (Result, error) {
 			first[r.Verdict] = fmt.Sprintf("key %s: %s", k.Key, r.Reason)
 		}
 		res.Verdict = max(res.Verdict, r.Verdict)
+		for kind, n := range r.Totals() {
+			totals[kind] += n
+		}
 		for _, a := range r.Anomalies[:min(len(r.Anomalies), maxKeyAnomalies-len(res.Anomalies))] {
 			a.Key = k.Key
 			res.Anomalies = append(res.Anomalies, a)
@@ -64,5 +68,10 @@ func (p perKey) Check(ctx context.Context, h *history.History) (Result, error) {
 		parts = []string{fmt.Sprintf("no violation found on %s; %s", number.Of(len(keys), "key"), first[Valid])}
 	}
 	res.Reason = strings.Join(parts, "; ")
-	return res, nil
+	if len(totals) == 0 {
+		return res, nil
+	}
+	var err error
+	res.Data, err = json.Marshal(map[string]any{"found": totals})
+	return res, err
 }

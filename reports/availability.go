@@ -8,6 +8,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker/availability"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // availabilitySections returns three tables: the shares of calls that were
@@ -21,14 +22,14 @@ func availabilitySections(r availability.Report) []section {
 		Lead: "Clients asked, and nobody was answered."}
 	for _, s := range r.Silences {
 		if s.Length > 0 {
-			silences.Rows = append(silences.Rows, []string{showControls(s.Phase + ", " + s.Side), formatSeconds(s.From), formatDuration(s.Length)})
+			silences.Rows = append(silences.Rows, []string{showControls(s.Phase + ", " + s.Side), words.Time(s.From), words.Duration(s.Length)})
 		}
 	}
 	latency := section{ID: "latency", Title: "Latency", Labels: 2, Lead: "Of the calls that were ok.",
 		Head: []string{"phase", "operation", "calls", "p50", "p90", "p99", "p99.9", "max", "p99 with the wait for a free client"}}
 	for _, l := range r.Latency {
 		latency.Rows = append(latency.Rows, []string{showControls(l.Phase), showControls(l.F), number.Text(l.N),
-			formatDuration(l.Service.P50), formatDuration(l.Service.P90), formatDuration(l.Service.P99), formatDuration(l.Service.P999), formatDuration(l.Service.Max), formatDuration(l.P99)})
+			words.Duration(l.Service.P50), words.Duration(l.Service.P90), words.Duration(l.Service.P99), words.Duration(l.Service.P999), words.Duration(l.Service.Max), words.Duration(l.P99)})
 	}
 	all := []section{rates}
 	if len(silences.Rows) > 0 {
@@ -98,7 +99,7 @@ func DescribeSide(s availability.SideInFaults) string {
 	case refusesByRule(s):
 		return "takes no calls, even without faults"
 	case downtime(s) > 0:
-		return fmt.Sprintf("down for %.1f s of %.1f s", downtime(s).Seconds(), s.Lasted.Seconds())
+		return "down for " + words.PreciseTime(downtime(s), 1) + " of " + words.PreciseTime(s.Lasted, 1)
 	}
 	return percent(s.Answered(), s.Total()) + compareWithUsual(s)
 }
@@ -121,7 +122,7 @@ func labelSide(s availability.SideInFaults) string {
 	case refusesByRule(s):
 		return "takes no calls"
 	case downtime(s) > 0:
-		return fmt.Sprintf("down for %.1f s", downtime(s).Seconds())
+		return "down for " + words.PreciseTime(downtime(s), 1)
 	}
 	return percent(s.Answered(), s.Total()) + " answered"
 }
@@ -167,7 +168,7 @@ func summarize(r availability.Report) string {
 		}
 	}
 	if worst.Sum > 0 { // else the longest silence was shorter than a second
-		text += fmt.Sprintf(" Longest silence: %s of %s, during %s.", formatDuration(worst.Length), withArticle(SideName(worst.Side)), showControls(worst.Phase))
+		text += fmt.Sprintf(" Longest silence: %s of %s, during %s.", words.Duration(worst.Length), withArticle(SideName(worst.Side)), showControls(worst.Phase))
 	}
 	return text
 }

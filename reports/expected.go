@@ -2,13 +2,13 @@ package reports
 
 import (
 	_ "embed"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/capstan-dev/capstan/checker"
+	"github.com/capstan-dev/capstan/internal/words"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -43,22 +43,16 @@ func found(res Results) string {
 		if c.Verdict != checker.Invalid {
 			continue
 		}
-		described := map[string]int{}
-		for _, a := range c.Anomalies {
-			described[a.Kind]++
-		}
-		var all struct{ Found, Counts map[string]int } // most checks describe only the first anomalies of a kind
-		_ = json.Unmarshal(c.Data, &all)
-		for kind, n := range described {
-			counts[kind] += max(n, all.Found[kind], all.Counts[kind])
+		for kind, n := range c.Totals() {
+			counts[kind] += n
 		}
 	}
-	var words []string
+	var parts []string
 	for kind, n := range counts {
-		words = append(words, fmt.Sprintf("%s (%d)", kind, n))
+		parts = append(parts, fmt.Sprintf("%s (%d)", kind, n))
 	}
-	slices.Sort(words)
-	return strings.Join(words, ", ")
+	slices.Sort(parts)
+	return strings.Join(parts, ", ")
 }
 
 // Clean makes control characters, direction marks and invalid UTF-8 in a text
@@ -66,7 +60,7 @@ func found(res Results) string {
 func Clean(s string) string { return showControls(s) }
 
 // Duration formats a time as the report does, like "3.67 ms".
-func Duration(d time.Duration) string { return formatDuration(d) }
+func Duration(d time.Duration) string { return words.Duration(d) }
 
 //go:embed page/base.css
 var baseStyle string

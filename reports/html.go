@@ -18,6 +18,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/words"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -74,7 +75,7 @@ func HTML(w io.Writer, r Run) error {
 		"add":      func(a, b float64) float64 { return roundCoordinate(a + b) },
 		"subtract": func(a, b float64) float64 { return roundCoordinate(a - b) },
 		"table":    func(s section, rows [][]string) table { return table{s, rows} },
-		"clean":    showControls, "seconds": formatSeconds, "glyph": symbolOf, "events": eventNumbers,
+		"clean":    showControls, "seconds": words.Time, "glyph": symbolOf, "events": eventNumbers,
 	}).ParseFS(pageFiles, "page/page.tmpl.html")
 	if err != nil {
 		return fmt.Errorf("parse report template: %w", err)
@@ -323,7 +324,7 @@ func formatStart(r Run) string {
 // recordedFacts returns what is known about a history that another tool
 // recorded.
 func recordedFacts(r Run) []fact {
-	fs := []fact{{"History", showControls(r.Info.Recorded.File)}, {"Length", formatDuration(r.Info.Duration)}, {"Checks took", formatDuration(r.Results.Checked)}, {"capstan", showControls(r.Info.Capstan)}}
+	fs := []fact{{"History", showControls(r.Info.Recorded.File)}, {"Length", words.Duration(r.Info.Duration)}, {"Checks took", words.Duration(r.Results.Checked)}, {"capstan", showControls(r.Info.Capstan)}}
 	if len(r.Info.Nodes) > 0 {
 		fs = append(fs, fact{"Nodes", showControls(strings.Join(r.Info.Nodes, " "))})
 	}
@@ -337,7 +338,7 @@ func facts(r Run) []fact {
 	if r.Info.Recorded != nil {
 		return recordedFacts(r)
 	}
-	boot := formatDuration(r.Info.Boot)
+	boot := words.Duration(r.Info.Boot)
 	clock := "real"
 	if r.Info.Virtual {
 		clock = "virtual: the same seed gives the same history, byte by byte"
@@ -345,10 +346,10 @@ func facts(r Run) []fact {
 	fs := []fact{
 		{"Nodes", showControls(strings.Join(r.Info.Nodes, " "))},
 		{"Clients", fmt.Sprintf("%d at a time, pinned to their nodes", r.Plan.Concurrency)},
-		{"Length", formatDuration(r.Info.Duration)},
+		{"Length", words.Duration(r.Info.Duration)},
 		{"Time", clock},
 		{"Command to ready cluster", boot},
-		{"Checks took", formatDuration(r.Results.Checked)},
+		{"Checks took", words.Duration(r.Results.Checked)},
 		{"capstan", showControls(r.Info.Capstan)},
 	}
 	for _, k := range slices.Sorted(maps.Keys(r.Info.Versions)) {

@@ -12,6 +12,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/recovery"
 	"github.com/capstan-dev/capstan/checker/staleness"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // section is a measurement with a sentence and a table. Both the text and the
@@ -241,7 +242,7 @@ func recoveryInShort(r recovery.Report) string {
 			}
 		}
 		if heals > 0 {
-			parts = append(parts, fmt.Sprintf("%s within %s (%s)", m.what, formatDuration(slowest), number.Of(heals, "heal")))
+			parts = append(parts, fmt.Sprintf("%s within %s (%s)", m.what, words.Duration(slowest), number.Of(heals, "heal")))
 		}
 	}
 	return asSentence(strings.Join(parts, ", ")) + " "
@@ -251,7 +252,7 @@ func formatMoment(m recovery.Moment) string {
 	if m.After == nil {
 		return "–"
 	}
-	return formatDuration(*m.After)
+	return words.Duration(*m.After)
 }
 
 func stalenessTable(r staleness.Report) section {
@@ -265,7 +266,7 @@ func stalenessTable(r staleness.Report) section {
 			percent(r.All.Stale, r.All.Reads), number.Text(r.All.Reads), r.All.Versions.Max)
 	default:
 		s.Lead = fmt.Sprintf("%s of %s reads were certainly stale when they began. They were behind by up to %[4]s and %[5]d versions (p99 %[3]s). The history is not Δ-atomic for a Δ below %[6]s.",
-			percent(r.All.Stale, r.All.Reads), number.Text(r.All.Reads), formatDuration(r.All.Age.P99), formatDuration(r.All.Age.Max), r.All.Versions.Max, formatDuration(r.Delta))
+			percent(r.All.Stale, r.All.Reads), number.Text(r.All.Reads), words.Duration(r.All.Age.P99), words.Duration(r.All.Age.Max), r.All.Versions.Max, words.Duration(r.Delta))
 	}
 	for _, g := range append([]staleness.Group{r.All}, r.Groups...) {
 		name := groupName(g.By, g.Name)
@@ -283,7 +284,7 @@ func formatAge(r staleness.Report, d time.Duration) string {
 	if r.Timeless {
 		return "–"
 	}
-	return formatDuration(d)
+	return words.Duration(d)
 }
 
 func describeDivergence(r *recovery.Convergence) string {
@@ -297,7 +298,7 @@ func convergence(r recovery.Convergence) section {
 	s := section{ID: "convergence", Title: "Convergence", Head: []string{"key", "node", "last read", "event"}}
 	s.Lead = fmt.Sprintf("All nodes agreed on %s of %s after the last update and the last heal.", number.Text(r.Converged), number.Of(r.Keys, "key"))
 	if r.Converged > 0 {
-		s.Lead += fmt.Sprintf(" The slowest key took at most %s.", formatDuration(r.Slowest))
+		s.Lead += fmt.Sprintf(" The slowest key took at most %s.", words.Duration(r.Slowest))
 	}
 	if r.Unread > 0 {
 		s.Lead += fmt.Sprintf(" Not read through every node: %s.", number.Of(r.Unread, "key"))

@@ -121,14 +121,10 @@ func (o *operation) Label() string { return cutText(string(o.appendLabel(nil)), 
 // Who returns the client and its node, like `process 3 on n2`.
 func (o *operation) Who() string {
 	e := o.firstEvent()
-	who := words.Process(e.Process, "")
 	if name := o.clients[e.Process]; name != "" {
-		who = "client " + showControls(name)
+		return showControls(words.Client(name, e.Node))
 	}
-	if e.Node == "" {
-		return who
-	}
-	return who + " on " + showControls(e.Node)
+	return showControls(words.Process(e.Process, e.Node))
 }
 
 // maxShown is the greatest length of a value in a report, in bytes.
@@ -187,9 +183,6 @@ func isControl(r rune) bool {
 		r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069
 }
 
-// formatSeconds formats a time in seconds with three decimals.
-func formatSeconds(d time.Duration) string { return words.Time(d) }
-
 // formatSecondsWithin formats a time with enough digits to distinguish times
 // within a short span.
 func formatSecondsWithin(t, span time.Duration) string {
@@ -198,17 +191,4 @@ func formatSecondsWithin(t, span time.Duration) string {
 		digits++
 	}
 	return words.PreciseTime(t, digits)
-}
-
-// formatDuration formats a duration with three digits.
-func formatDuration(d time.Duration) string {
-	switch {
-	case d >= 10*time.Second:
-		return fmt.Sprintf("%.1f s", d.Seconds())
-	case d >= time.Second:
-		return fmt.Sprintf("%.2f s", d.Seconds())
-	case d >= time.Millisecond:
-		return fmt.Sprintf("%.2f ms", float64(d)/float64(time.Millisecond))
-	}
-	return fmt.Sprintf("%d µs", d.Microseconds())
 }

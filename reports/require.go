@@ -11,6 +11,7 @@ import (
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/checker/availability"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/words"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -127,14 +128,14 @@ func requireAnswersInTime(b plan.Requirement, r Results) checker.Result {
 	if a == nil || a.Outage.Phase == "" {
 		return notMeasured("the longest time without an answer was not measured")
 	}
-	return requireTime(b, fmt.Sprintf("the longest time without an answer, from %s on,", formatDuration(a.Outage.From)), a.Outage.Length, r.Machine)
+	return requireTime(b, fmt.Sprintf("the longest time without an answer, from %s on,", words.Duration(a.Outage.From)), a.Outage.Length, r.Machine)
 }
 
 func requireTime(b plan.Requirement, what string, is time.Duration, m *Machine) checker.Result {
-	res := checker.Result{Reason: fmt.Sprintf("%s was %s, and the plan allows %s", what, formatDuration(is), formatDuration(b.Time))}
+	res := checker.Result{Reason: fmt.Sprintf("%s was %s, and the plan allows %s", what, words.Duration(is), words.Duration(b.Time))}
 	if is > b.Time {
 		res.Verdict = checker.Invalid
-		res.Reason += fmt.Sprintf(": %s too much", formatDuration(is-b.Time))
+		res.Reason += fmt.Sprintf(": %s too much", words.Duration(is-b.Time))
 		if m.explains(is, b.Time) {
 			return m.excuse(res)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/phase"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/words"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -424,7 +425,7 @@ const longOutage = 3 * time.Second
 // outage, or if a busy machine may be the reason.
 func describeOutage(r Results) string {
 	if a := r.Availability; a != nil && a.Outage.Length >= longOutage && !r.Machine.TooBusy() {
-		return ", but nobody was answered for " + formatDuration(a.Outage.Length.Round(100*time.Millisecond))
+		return ", but nobody was answered for " + words.Duration(a.Outage.Length.Round(100*time.Millisecond))
 	}
 	return ""
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/attribution"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 const (
@@ -294,11 +295,11 @@ func makeBox(o *operation, x func(time.Duration) float64) box {
 		whole = fmt.Sprintf("T%d: %s", o.Done.Index, whole)
 	}
 	b := box{X: left, W: width, TextX: left + 4, Class: o.Outcome().String(), Label: shortenLabel(whole, laneRight-laneLeft-24)}
-	end := formatSeconds(o.End)
+	end := words.Time(o.End)
 	if o.Open {
 		end = "never known"
 	}
-	b.Title = fmt.Sprintf("%s by %s, %s, from %s to %s", whole, o.Who(), o.Outcome(), formatSeconds(o.Start), end)
+	b.Title = fmt.Sprintf("%s by %s, %s, from %s to %s", whole, o.Who(), o.Outcome(), words.Time(o.Start), end)
 	// The label is inside the box if it fits there. A longer label is to the
 	// right of the box, to the left, or below.
 	text := glyphWidth*float64(len([]rune(b.Label))) + 8
@@ -326,19 +327,19 @@ func (w *witness) describeTime(faults bool) string {
 	first, last := w.At(), w.Ops[len(w.Ops)-1].Start
 	switch {
 	case w.InFault != "":
-		return fmt.Sprintf("At %s, %s into %s.", formatSeconds(last), formatDuration(w.SinceFault), w.InFault)
+		return fmt.Sprintf("At %s, %s into %s.", words.Time(last), words.Duration(w.SinceFault), w.InFault)
 	case last-first > time.Second && w.Suspect != "":
-		return fmt.Sprintf("Between %s and %s, around %s.", formatSeconds(first), formatSeconds(last), w.Suspect)
+		return fmt.Sprintf("Between %s and %s, around %s.", words.Time(first), words.Time(last), w.Suspect)
 	case last-first > time.Second:
-		return fmt.Sprintf("Between %s and %s.", formatSeconds(first), formatSeconds(last))
+		return fmt.Sprintf("Between %s and %s.", words.Time(first), words.Time(last))
 	}
 	if w.Healed != "" {
-		return fmt.Sprintf("At %s, %s after the heal of %s.", formatSeconds(last), formatDuration(w.SinceHeal), w.Healed)
+		return fmt.Sprintf("At %s, %s after the heal of %s.", words.Time(last), words.Duration(w.SinceHeal), w.Healed)
 	}
 	if faults {
-		return "At " + formatSeconds(last) + ", before any fault was in force."
+		return "At " + words.Time(last) + ", before any fault was in force."
 	}
-	return "At " + formatSeconds(last) + "."
+	return "At " + words.Time(last) + "."
 }
 
 // notDrawn describes how many anomalies of a check have no picture.

@@ -7,7 +7,9 @@ package faults
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -90,14 +92,23 @@ func Summarize(h *history.History) *Report {
 	if len(windows) == 0 || slices.ContainsFunc(windows, func(w history.Window) bool { return w.Foreign }) {
 		return nil
 	}
-	calls := callsOf(h)
-	r := &Report{Before: calls.between(0, windows[0].Begin)}
+	calls, nodes := offeredCalls(h)
+	r := &Report{}
+	for _, p := range between(calls, 0, windows[0].Begin) {
+		r.Before.addCall(p)
+	}
 	kinds := map[string]int{}
 	for i := range windows {
 		w := readWindow(&windows[i])
-		w.Calls = calls.between(windows[i].Start, windows[i].Stop)
-		w.hit, w.hits = calls.toHit(&windows[i])
-		w.lasted = windows[i].Stop - windows[i].Start
+		isHit := func(node string) bool {
+			return windows[i].SideOf(node) == "hit" || windows[i].SideOf(node) == "minority"
+		}
+		for _, p := range between(calls, windows[i].Start, windows[i].Stop) {
+			if w.addCall(p); isHit(p.Invoke.Node) {
+				w.hit++
+			}
+		}
+		w.hits, w.lasted = slices.ContainsFunc(nodes, isHit), windows[i].Stop-windows[i].Start
 		r.Windows = append(r.Windows, w)
 		at, known := kinds[w.kind]
 		if !known {
@@ -208,73 +219,34 @@ func (c Counts) String() string {
 	return s + ": " + strings.Join(parts, ", ")
 }
 
-// askedCalls holds the times of calls, sorted by their invocations. answered[i]
-// is the number of answered calls among the first i.
-type askedCalls struct {
-	at       []time.Duration
-	answered []int
-	nodes    []string
-	called   map[string]bool // the nodes that clients call at any time
+func (c *Calls) addCall(p history.Pair) {
+	if c.Asked++; p.Answered() {
+		c.Answered++
+	}
 }
 
-// callsOf returns the times at which the clients called the system. The result
-// is empty if the invocations and the completions of the history do not match
-// each other.
-func callsOf(h *history.History) askedCalls {
-	pairs, err := history.Pairs(h)
+// offeredCalls returns the calls of operations that the system has, sorted by their
+// invocations, and their nodes. There are none if the events do not form calls.
+func offeredCalls(h *history.History) (calls []history.Pair, nodes []string) {
+	calls, err := history.Pairs(h)
 	if err != nil {
-		return askedCalls{}
+		return nil, nil
 	}
-	pairs = slices.DeleteFunc(pairs, func(p history.Pair) bool {
+	calls = slices.DeleteFunc(calls, func(p history.Pair) bool {
 		return p.Invoke == nil || p.Complete != nil && p.Complete.NotOffered()
 	})
-	slices.SortStableFunc(pairs, func(a, b history.Pair) int { return cmp.Compare(a.Invoke.Time, b.Invoke.Time) })
-	t := askedCalls{answered: []int{0}, called: map[string]bool{}}
-	for _, p := range pairs {
-		n := t.answered[len(t.answered)-1]
-		if p.Answered() {
-			n++
-		}
-		t.at, t.answered = append(t.at, p.Invoke.Time), append(t.answered, n)
-		t.nodes = append(t.nodes, p.Invoke.Node)
-		t.called[p.Invoke.Node] = true
+	slices.SortStableFunc(calls, func(a, b history.Pair) int { return cmp.Compare(a.Invoke.Time, b.Invoke.Time) })
+	called := map[string]bool{}
+	for _, p := range calls {
+		called[p.Invoke.Node] = true
 	}
-	return t
+	return calls, slices.Collect(maps.Keys(called))
 }
 
-// find returns the range of the calls that were invoked in a period.
-func (t askedCalls) find(from, to time.Duration) (first, end int) {
-	first, _ = slices.BinarySearch(t.at, from)
-	end, _ = slices.BinarySearch(t.at, to)
-	return first, max(first, end)
-}
-
-func (t askedCalls) between(from, to time.Duration) Calls {
-	a, b := t.find(from, to)
-	if b == a {
-		return Calls{}
+// between returns the calls that were invoked in a period.
+func between(calls []history.Pair, from, to time.Duration) []history.Pair {
+	first := func(t time.Duration) int {
+		return sort.Search(len(calls), func(i int) bool { return calls[i].Invoke.Time >= t })
 	}
-	return Calls{Asked: b - a, Answered: t.answered[b] - t.answered[a]}
-}
-
-// toHit counts the calls to the nodes that a fault hit or cut off, while it was
-// in force. known is false if there are no such nodes, or if clients never call
-// them.
-func (t askedCalls) toHit(w *history.Window) (n int, known bool) {
-	isHit := map[string]bool{}
-	for node := range t.called {
-		side := w.SideOf(node)
-		isHit[node] = side == "hit" || side == "minority"
-		known = known || isHit[node]
-	}
-	if !known {
-		return 0, false
-	}
-	a, b := t.find(w.Start, w.Stop)
-	for _, node := range t.nodes[a:b] {
-		if isHit[node] {
-			n++
-		}
-	}
-	return n, true
+	return calls[first(from):first(max(from, to))]
 }

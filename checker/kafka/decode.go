@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -317,7 +318,7 @@ func (c *check) indexMessages(o *op) error {
 			c.d.Acknowledged++
 		}
 		if m.send != nil && m.send.Outcome() != history.Fail && o.Outcome() != history.Fail {
-			return fmt.Errorf("%s is sent by %s and by %s; messages must be unique", c.describeMessage(r.message), describeEvent(firstEvent(m.send.Pair)), describeEvent(firstEvent(o.Pair)))
+			return fmt.Errorf("%s is sent by %s and by %s; messages must be unique", c.describeMessage(r.message), describeEvent(cmp.Or(m.send.Invoke, m.send.Complete)), describeEvent(cmp.Or(o.Invoke, o.Complete)))
 		}
 		if m.send == nil || o.Outcome() != history.Fail {
 			if m.send = o; o.Invoke != nil {
@@ -334,11 +335,4 @@ func (c *check) indexMessages(o *op) error {
 		m.last = max(m.last, o.Complete.Index)
 	}
 	return nil
-}
-
-func firstEvent(p history.Pair) *history.Event {
-	if p.Invoke != nil {
-		return p.Invoke
-	}
-	return p.Complete
 }

@@ -146,14 +146,4 @@ func (l *Timeline) SideOf(phase int, node string) string {
 }
 
 // FormatSpan returns the time between two events as text.
-func FormatSpan(d time.Duration) string {
-	switch {
-	case d >= time.Second:
-		return words.Time(d)
-	case d >= time.Millisecond:
-		return fmt.Sprintf("%.1f ms", float64(d)/1e6)
-	case d >= time.Microsecond:
-		return fmt.Sprintf("%.1f µs", float64(d)/1e3)
-	}
-	return fmt.Sprintf("%d ns", d)
-}
+func FormatSpan(d time.Duration) string { return words.Gap(d) }

@@ -100,6 +100,7 @@ func (a acknowledged) Check(ctx context.Context, h *history.History) (checker.Re
 	if l.d.Duplicated > 0 {
 		reason += fmt.Sprintf("; %d came out again after their acknowledgement, which only exactly-once forbids", l.d.Duplicated)
 	}
+	l.d.Found = l.found.Counts
 	res, err := l.found.Result(reason, l.d)
 	switch {
 	case res.Verdict == checker.Invalid:

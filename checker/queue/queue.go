@@ -12,6 +12,7 @@ import (
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // New returns the checker named "total-queue". The history consists of the
@@ -48,14 +49,15 @@ type totalQueue struct{ o Options }
 func (totalQueue) Name() string { return "total-queue" }
 
 type figures struct {
-	Attempted    int `json:"attempted"`
-	Acknowledged int `json:"acknowledged"`
-	OK           int `json:"ok"`
-	Lost         int `json:"lost"`
-	Unexpected   int `json:"unexpected"`
-	Duplicated   int `json:"duplicated"`
-	Recovered    int `json:"recovered"`
-	Crashed      int `json:"crashed_dequeues"`
+	Attempted    int            `json:"attempted"`
+	Acknowledged int            `json:"acknowledged"`
+	OK           int            `json:"ok"`
+	Lost         int            `json:"lost"`
+	Unexpected   int            `json:"unexpected"`
+	Duplicated   int            `json:"duplicated"`
+	Recovered    int            `json:"recovered"`
+	Crashed      int            `json:"crashed_dequeues"`
+	Found        map[string]int `json:"found,omitempty"`
 }
 
 // element holds the calls that enqueued or dequeued one value.
@@ -127,7 +129,7 @@ func (c *check) addCall(p history.Pair) error {
 			return fmt.Errorf("event %d is an ok drain with the value %.60s, want a list of elements", p.Complete.Index, p.Complete.Value)
 		}
 	default:
-		return fmt.Errorf("process %d does %s, but total-queue knows enqueue, dequeue and drain only", p.Process(), p.F())
+		return fmt.Errorf("%s does %s, but total-queue knows enqueue, dequeue and drain only", words.Process(p.Process(), ""), p.F())
 	}
 	return nil
 }
@@ -185,14 +187,14 @@ func (c *check) judge() (checker.Result, error) {
 	for _, n := range lost {
 		if e := &c.elements[n]; certain {
 			found.Add("lost", func() string {
-				return fmt.Sprintf("element %s, acknowledged to %s at %s, never came out%s", c.names.Text(int32(n)),
-					checker.DescribeProcess(e.enqueue.Complete), checker.FormatTime(e.enqueue.Complete.Time), c.unexplainedLosses())
+				return fmt.Sprintf("element %s, acknowledged to %s, never came out%s", c.names.Text(int32(n)), describeEvent(e.enqueue.Complete), c.unexplainedLosses())
 			}, e.enqueue.Invoke, e.enqueue.Complete)
 		}
 	}
 	if c.d.Duplicated > 1 {
 		again += fmt.Sprintf(" (%d deliveries too many in all)", c.d.Duplicated)
 	}
+	c.d.Found = found.Counts
 	res, err := found.Result(fmt.Sprintf("no violation found in %d elements%s", c.d.Acknowledged, again), c.d)
 	switch {
 	case res.Verdict == checker.Invalid || err != nil:
@@ -227,8 +229,7 @@ func (c *check) describeDuplicated(n int) string {
 	if e.out > 2 {
 		times = fmt.Sprintf("%d times", e.out)
 	}
-	s := fmt.Sprintf("element %s was delivered %s, first to %s at %s and last to %s at %s", c.names.Text(int32(n)), times,
-		checker.DescribeProcess(e.first.Complete), checker.FormatTime(e.first.Complete.Time), checker.DescribeProcess(e.last.Complete), checker.FormatTime(e.last.Complete.Time))
+	s := fmt.Sprintf("element %s was delivered %s, first to %s and last to %s", c.names.Text(int32(n)), times, describeEvent(e.first.Complete), describeEvent(e.last.Complete))
 	if e.attempted > 1 {
 		s += fmt.Sprintf(", though it was enqueued only %d times", e.attempted)
 	}
@@ -237,7 +238,7 @@ func (c *check) describeDuplicated(n int) string {
 
 func (c *check) describeUnexpected(n int) string {
 	e := &c.elements[n]
-	s := fmt.Sprintf("element %s came out to %s at %s, but ", c.names.Text(int32(n)), checker.DescribeProcess(e.last.Complete), checker.FormatTime(e.last.Complete.Time))
+	s := fmt.Sprintf("element %s came out to %s, but ", c.names.Text(int32(n)), describeEvent(e.last.Complete))
 	if e.failed.Complete != nil {
 		return s + fmt.Sprintf("its enqueue failed at event %d, so it certainly was not enqueued", e.failed.Complete.Index)
 	}

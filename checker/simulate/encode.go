@@ -12,7 +12,7 @@ import (
 type Writer struct {
 	out      *bufio.Writer
 	buf      []byte
-	line     func([]byte, *Event, Workload) []byte
+	syntax   *formatSyntax
 	workload Workload
 }
 
@@ -23,9 +23,9 @@ func NewWriter(w io.Writer, format string, workload Workload) (*Writer, error) {
 	out := &Writer{out: bufio.NewWriterSize(w, 1<<16), workload: workload}
 	switch format {
 	case "edn":
-		out.line = appendEDN
+		out.syntax = &ednText
 	case "jsonl":
-		out.line = appendJSON
+		out.syntax = &jsonText
 	default:
 		return nil, fmt.Errorf("unknown format %q; there are: edn, jsonl", format)
 	}
@@ -34,7 +34,13 @@ func NewWriter(w io.Writer, format string, workload Workload) (*Writer, error) {
 
 // Write writes one event.
 func (w *Writer) Write(e *Event) error {
-	w.buf = w.line(w.buf[:0], e, w.workload)
+	b, t := w.buf[:0], w.syntax
+	b = strconv.AppendInt(append(b, t.index...), int64(e.Index), 10)
+	b = strconv.AppendInt(append(b, t.time...), int64(e.Time), 10)
+	b = append(append(b, t.kind...), e.Type.String()...)
+	b = strconv.AppendInt(append(b, t.process...), int64(e.Process), 10)
+	b = appendMops(append(b, t.value...), e, w.workload, t)
+	w.buf = append(b, "]}\n"...)
 	_, err := w.out.Write(w.buf)
 	return err
 }
@@ -43,52 +49,25 @@ func (w *Writer) Write(e *Event) error {
 // the underlying writer.
 func (w *Writer) Close() error { return w.out.Flush() }
 
-func appendEDN(b []byte, e *Event, w Workload) []byte {
-	b = append(b, "{:index "...)
-	b = strconv.AppendInt(b, int64(e.Index), 10)
-	b = append(b, ", :time "...)
-	b = strconv.AppendInt(b, int64(e.Time), 10)
-	b = append(b, ", :type :"...)
-	b = append(b, e.Type.String()...)
-	b = append(b, ", :process "...)
-	b = strconv.AppendInt(b, int64(e.Process), 10)
-	b = append(b, ", :f :txn, :value ["...)
-	b = appendMops(b, e, w, ednText)
-	return append(b, "]}\n"...)
-}
-
-func appendJSON(b []byte, e *Event, w Workload) []byte {
-	b = append(b, `{"index":`...)
-	b = strconv.AppendInt(b, int64(e.Index), 10)
-	b = append(b, `,"time":`...)
-	b = strconv.AppendInt(b, int64(e.Time), 10)
-	b = append(b, `,"type":"`...)
-	b = append(b, e.Type.String()...)
-	b = append(b, `","process":`...)
-	b = strconv.AppendInt(b, int64(e.Process), 10)
-	b = append(b, `,"f":"txn","value":[`...)
-	b = appendMops(b, e, w, jsonText)
-	return append(b, "]}\n"...)
-}
-
 // The type syntax holds the parts of a micro-operation's text that depend on
 // the workload, such as "[:append ".
 type syntax struct{ write, open, close string }
 
-// formatSyntax holds the texts that depend on the format: the beginning of a
-// read, the separator, the word for "no value", and the syntax of each
-// workload.
+// formatSyntax holds the texts that depend on the format.
 type formatSyntax struct {
-	read, sep, null string
-	of              [3]syntax
+	index, time, kind, process, value string // what precedes each field
+	read, sep, null                   string
+	of                                [3]syntax // by workload
 }
 
 var (
-	ednText  = formatSyntax{"[:r ", " ", "nil", [...]syntax{ListAppend: {"[:append ", "[", "]"}, RWRegister: {write: "[:w "}, SetAdd: {"[:add ", "#{", "}"}}}
-	jsonText = formatSyntax{`["r",`, ",", "null", [...]syntax{ListAppend: {`["append",`, "[", "]"}, RWRegister: {write: `["w",`}, SetAdd: {`["add",`, "[", "]"}}}
+	ednText = formatSyntax{"{:index ", ", :time ", ", :type :", ", :process ", ", :f :txn, :value [",
+		"[:r ", " ", "nil", [...]syntax{ListAppend: {"[:append ", "[", "]"}, RWRegister: {write: "[:w "}, SetAdd: {"[:add ", "#{", "}"}}}
+	jsonText = formatSyntax{`{"index":`, `,"time":`, `,"type":"`, `","process":`, `,"f":"txn","value":[`,
+		`["r",`, ",", "null", [...]syntax{ListAppend: {`["append",`, "[", "]"}, RWRegister: {write: `["w",`}, SetAdd: {`["add",`, "[", "]"}}}
 )
 
-func appendMops(b []byte, e *Event, w Workload, t formatSyntax) []byte {
+func appendMops(b []byte, e *Event, w Workload, t *formatSyntax) []byte {
 	for i := range e.Mops {
 		m := &e.Mops[i]
 		if i > 0 {
@@ -133,5 +112,5 @@ func appendList(b []byte, list []int32, w Workload, sep string) []byte {
 
 // JSON returns the micro-operations of the event as JSON.
 func (e *Event) JSON(w Workload) []byte {
-	return append(appendMops([]byte{'['}, e, w, jsonText), ']')
+	return append(appendMops([]byte{'['}, e, w, &jsonText), ']')
 }

@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"math/rand/v2"
+	"slices"
 
 	"github.com/capstan-dev/capstan/checker/isolation"
 )
@@ -128,8 +129,8 @@ func (d *database) chooseView(a *attempt) {
 	}
 }
 
-// The lowest stampBits bits of a timestamp make it unique.
-const stampBits = 24
+// stamp returns a timestamp for a time. Its lowest 24 bits make it unique.
+func (d *database) stamp(at int64) int64 { return at<<24 | d.clock&(1<<24-1) }
 
 // chooseTimestamp returns the current time or, at some levels, a random earlier
 // time.
@@ -139,11 +140,10 @@ func (d *database) chooseTimestamp(a *attempt) int64 {
 	if d.lag && !a.fresh {
 		at = max(at-d.rng.Int64N(maxLag), 1)
 	}
-	ts := at<<stampBits | d.clock&(1<<stampBits-1)
-	if d.session && ts <= a.known.prefix {
-		ts = d.clock<<stampBits | d.clock&(1<<stampBits-1)
+	if d.session && d.stamp(at) <= a.known.prefix {
+		at = d.clock
 	}
-	return ts
+	return d.stamp(at)
 }
 
 // drawView returns a random view that the level allows. If fresh is true, the
@@ -220,31 +220,16 @@ func (d *database) tryCommit(a *attempt) bool {
 }
 
 func hasWrites(mops []Mop) bool {
-	for _, m := range mops {
-		if m.Write {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(mops, func(m Mop) bool { return m.Write })
 }
 
 func (d *database) sawWhatItWrites(a *attempt) bool {
-	for _, m := range a.mops {
-		if m.Write && !a.view.contains(d.itemOf(m.Key).lastVersion().at) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(a.mops, func(m Mop) bool { return m.Write && !a.view.contains(d.itemOf(m.Key).lastVersion().at) })
 }
 
 // ownReadIsWrong reports whether the transaction has the conflict appendMoved.
 func (d *database) ownReadIsWrong(mops []Mop) bool {
-	for _, m := range mops {
-		if d.lists && m.own && m.saw != d.itemOf(m.Key).lastVersion().end {
-			return true
-		}
-	}
-	return false
+	return d.lists && slices.ContainsFunc(mops, func(m Mop) bool { return m.own && m.saw != d.itemOf(m.Key).lastVersion().end })
 }
 
 // requiredView returns the earlier commits on which this attempt depends. If a
@@ -276,7 +261,7 @@ func (d *database) commitAt(a *attempt) bool {
 	at := a.view.prefix
 	if hasWrites(a.mops) && !d.fitsTimestamp(a, at) {
 		d.clock++
-		at = d.clock<<stampBits | d.clock&(1<<stampBits-1)
+		at = d.stamp(d.clock)
 	}
 	if !d.fitsTimestamp(a, at) {
 		return false

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"container/heap"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -61,10 +62,6 @@ func (o *Options) Validate() error {
 	if _, err := findRecipes(o.Workload, o.Anomalies); err != nil {
 		return err
 	}
-	return o.validateNumbers()
-}
-
-func (o *Options) validateNumbers() error {
 	share := func(f float64) bool { return f >= 0 && f <= 1 }
 	switch {
 	case o.Transactions < 0:
@@ -121,9 +118,8 @@ type simulation struct {
 	mix     *mix
 	db      database
 	emit    func(*Event) error
-	clients []*client
-	queue   []*client // a heap with the client at the top that is due next
-	began   int       // number of transactions that have begun
+	queue   queue
+	began   int // number of transactions that have begun
 	events  int
 	stride  int // difference between the numbers of two successive processes of a client
 	plants  []plant
@@ -171,10 +167,9 @@ const (
 
 func (s *simulation) runClients() error {
 	for i := range min(s.Processes, s.Transactions) {
-		c := &client{process: i, number: i, due: s.randomDelay()}
-		s.clients = append(s.clients, c)
-		s.enqueue(c)
+		s.queue = append(s.queue, &client{process: i, number: i, due: s.randomDelay()})
 	}
+	heap.Init(&s.queue)
 	for {
 		for len(s.plants) > 0 && s.plants[0].after <= s.began {
 			if err := s.plantRecipe(s.plants[0]); err != nil {
@@ -191,11 +186,11 @@ func (s *simulation) runClients() error {
 			return err
 		}
 		if done {
-			s.dequeue()
+			heap.Pop(&s.queue)
 			continue
 		}
 		c.due += s.randomDelay()
-		s.siftDown(0)
+		heap.Fix(&s.queue, 0)
 	}
 }
 
@@ -324,41 +319,19 @@ func (s *simulation) commitLate(c *client) {
 	c.step = invoke
 }
 
-func (c *client) before(o *client) bool {
-	return c.due < o.due || c.due == o.due && c.number < o.number
+// queue is a heap with the client at the top that is due next.
+type queue []*client
+
+func (q queue) Len() int      { return len(q) }
+func (q queue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
+func (q *queue) Push(c any)   { *q = append(*q, c.(*client)) }
+
+func (q queue) Less(i, j int) bool {
+	return q[i].due < q[j].due || q[i].due == q[j].due && q[i].number < q[j].number
 }
 
-func (s *simulation) enqueue(c *client) {
-	s.queue = append(s.queue, c)
-	for i := len(s.queue) - 1; i > 0; {
-		up := (i - 1) / 2
-		if !s.queue[i].before(s.queue[up]) {
-			return
-		}
-		s.queue[i], s.queue[up] = s.queue[up], s.queue[i]
-		i = up
-	}
-}
-
-func (s *simulation) dequeue() {
-	last := len(s.queue) - 1
-	s.queue[0] = s.queue[last]
-	s.queue = s.queue[:last]
-	s.siftDown(0)
-}
-
-func (s *simulation) siftDown(i int) {
-	for {
-		least := i
-		for _, child := range [2]int{2*i + 1, 2*i + 2} {
-			if child < len(s.queue) && s.queue[child].before(s.queue[least]) {
-				least = child
-			}
-		}
-		if least == i {
-			return
-		}
-		s.queue[i], s.queue[least] = s.queue[least], s.queue[i]
-		i = least
-	}
+func (q *queue) Pop() any {
+	c := (*q)[len(*q)-1]
+	*q = (*q)[:len(*q)-1]
+	return c
 }

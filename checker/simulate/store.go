@@ -59,34 +59,18 @@ func (s *store) fillRead(mops []Mop, i int, v view) {
 	m := &mops[i]
 	it := s.itemOf(m.Key)
 	end := it.versionIn(v).end
-	own := 0
-	for _, w := range mops[:i] {
-		if w.Write && w.Key == m.Key {
-			own++
-		}
-	}
-	m.saw, m.own = end, own > 0
-	if s.lists {
-		m.List = it.values[:end:end]
+	if m.saw, m.own = end, false; s.lists {
+		m.List = it.values[:end:end] // an append copies it
 	} else if m.Value = 0; end > 0 {
 		m.Value = it.values[end-1]
 	}
-	if own > 0 {
-		s.overlayWrites(mops[:i], m, own)
-	}
-}
-
-// overlayWrites applies the transaction's own writes to the value of a read.
-func (s *store) overlayWrites(before []Mop, m *Mop, own int) {
-	if s.lists {
-		m.List = append(make([]int32, 0, len(m.List)+own), m.List...)
-	}
-	for _, w := range before {
-		switch {
-		case !w.Write || w.Key != m.Key:
-		case s.lists:
+	for _, w := range mops[:i] {
+		if !w.Write || w.Key != m.Key {
+			continue
+		}
+		if m.own = true; s.lists {
 			m.List = append(m.List, w.Value)
-		default:
+		} else {
 			m.Value = w.Value
 		}
 	}

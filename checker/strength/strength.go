@@ -47,28 +47,31 @@ func (c strength) Check(_ context.Context, h *history.History) (checker.Result, 
 	}
 	say(s.ok < c.o.MinOK, "only %d operations are ok, but at least %d are needed", s.ok, c.o.MinOK)
 	missing := ""
-	for _, f := range slices.Sorted(maps.Keys(s.asked)) {
-		if s.refused[f] > 0 && s.okByF[f] == 0 { // the system does not have this operation
+	for _, f := range slices.Sorted(maps.Keys(s.byF)) {
+		n := s.byF[f]
+		if n.notOffered && n.ok == 0 {
 			missing += ", " + f + " is not offered"
 			continue
 		}
-		say(s.okByF[f] == 0, "none of %d %s operations is ok", s.asked[f], f)
-		say(s.okByF[f] > 0 && 2*s.unknown[f] > s.asked[f], "the outcome of %d of %d %s operations is unknown", s.unknown[f], s.asked[f], f)
+		say(n.ok == 0, "none of %d %s operations is ok", n.asked, f)
+		say(n.ok > 0 && 2*n.unknown > n.asked, "the outcome of %d of %d %s operations is unknown", n.unknown, n.asked, f)
 	}
-	say(s.most < 2, "no two operations were in flight at the same time%s", onKey(h))
+	onKey := ""
+	if history.Keyed(h) {
+		onKey = " on one key"
+	}
+	say(s.most < 2, "no two operations were in flight at the same time%s", onKey)
 	say(c.o.FinalReads && s.healed > 0 && s.afterHeal == 0, "no operation that was invoked after the last heal is ok")
 	say(c.o.FinalReads && s.healed == 0 && s.windows > 0, "the last fault was not healed before the end")
 	if len(weak) > 0 {
-		res := unknown("the history is too weak for a conclusion: " + strings.Join(weak, "; "))
-		res.Shortfall = checker.TooWeak
-		return res, nil
+		return checker.Result{Verdict: checker.Unknown, Shortfall: checker.TooWeak, Reason: "the history is too weak for a conclusion: " + strings.Join(weak, "; ")}, nil
 	}
-	reason := fmt.Sprintf("%d operations ok, up to %d at a time%s", s.ok, s.most, onKey(h))
+	reason := fmt.Sprintf("%d operations ok, up to %d at a time%s", s.ok, s.most, onKey)
 	if s.windows > 0 {
 		reason += fmt.Sprintf(", %d of them asked after the last heal", s.afterHeal)
 	}
 	res := checker.Result{Reason: reason + missing}
-	if s.reads >= minReads && s.quiet*25 < s.reads {
+	if s.byF["write"].asked > 0 && s.reads >= minReads && s.quiet*25 < s.reads {
 		res.Notes = []string{fmt.Sprintf("Only %d of %d reads saw a key that nobody was writing, so a lost write would hardly show; a lower rate gives more such reads.", s.quiet, s.reads)}
 	}
 	return res, nil
@@ -77,115 +80,74 @@ func (c strength) Check(_ context.Context, h *history.History) (checker.Result, 
 // minReads is the least number of reads from which it matters how many were quiet.
 const minReads = 100
 
-// countQuietReads counts the reads of a register. A read is quiet if no update
-// was in flight at the same time. Other reads may return several values, so they
-// cannot show that a write was lost.
-func countQuietReads(h *history.History) (quiet, reads int) {
-	writing, begun := 0, 0 // updates in flight, and updates so far
-	type start struct {
-		quiet bool
-		begun int
-	}
-	open := map[int]start{}
-	for i := range h.Events {
-		switch e := &h.Events[i]; {
-		case e.Process == history.Nemesis:
-		case e.Kind == history.Invoke && e.F == "read":
-			open[e.Process] = start{writing == 0, begun}
-		case e.Kind == history.Invoke:
-			writing, begun = writing+1, begun+1
-		case e.F != "read":
-			writing--
-		case e.Kind == history.OK:
-			reads++
-			if s := open[e.Process]; s.quiet && s.begun == begun {
-				quiet++
-			}
-		}
-	}
-	return quiet, reads
-}
-
-func onKey(h *history.History) string {
-	if history.Keyed(h) {
-		return " on one key"
-	}
-	return ""
-}
-
-func unknown(reason string) checker.Result {
-	return checker.Result{Verdict: checker.Unknown, Reason: reason}
-}
-
 // The type figures holds the numbers on which the result is based.
 type figures struct {
 	ok, afterHeal   int
 	windows, healed int
-	quiet, reads    int // see countQuietReads; 0 if there are no registers
+	quiet, reads    int // see countOverlaps
 	most            int // the maximum number of calls that ran at the same time on one key
-	asked, okByF    map[string]int
-	unknown         map[string]int
-	refused         map[string]int // by operation: number of calls that the system refused, because it does not have the operation
+	byF             map[string]outcomes
+}
+
+type outcomes struct {
+	asked, ok, unknown int
+	notOffered         bool // the system said that it does not have the operation
 }
 
 func countCalls(h *history.History, pairs []history.Pair) figures {
-	s := figures{asked: map[string]int{}, okByF: map[string]int{}, refused: map[string]int{}, unknown: map[string]int{}}
+	s := figures{byF: map[string]outcomes{}}
 	var lastHeal time.Duration
 	for _, w := range history.Windows(h) {
-		s.windows++
-		if w.Healed {
+		if s.windows++; w.Healed {
 			s.healed++
 		}
 		lastHeal = max(lastHeal, w.End)
 	}
 	for _, p := range pairs {
-		s.asked[p.F()]++
-		if p.Complete != nil && p.Complete.NotOffered() {
-			s.refused[p.F()]++
+		n := s.byF[p.F()]
+		switch n.asked++; p.Outcome() {
+		case history.Fail:
+			n.notOffered = n.notOffered || p.Complete.NotOffered()
+		case history.Info:
+			n.unknown++
+		case history.OK:
+			if s.ok, n.ok = s.ok+1, n.ok+1; p.Invoke != nil && p.Invoke.Time >= lastHeal {
+				s.afterHeal++
+			}
 		}
-		if p.Outcome() == history.Info {
-			s.unknown[p.F()]++
-		}
-		if p.Outcome() != history.OK {
-			continue
-		}
-		s.ok++
-		s.okByF[p.F()]++
-		if p.Invoke != nil && p.Invoke.Time >= lastHeal {
-			s.afterHeal++
-		}
+		s.byF[p.F()] = n
 	}
-	histories := []*history.History{h}
-	if history.Keyed(h) {
-		histories = histories[:0]
-		for _, k := range history.SplitKeys(h) {
-			histories = append(histories, k.History)
-		}
-	}
-	for _, k := range histories {
-		s.most = max(s.most, maxConcurrency(k))
-		if s.asked["read"] > 0 && s.asked["write"] > 0 {
-			quiet, reads := countQuietReads(k)
-			s.quiet, s.reads = s.quiet+quiet, s.reads+reads
-		}
+	for _, k := range history.SplitKeys(h) {
+		s.countOverlaps(k.History)
 	}
 	return s
 }
 
-// maxConcurrency returns the maximum number of calls that ran at the same time.
-// A call of unknown outcome counts as running until its completion was
-// recorded.
-func maxConcurrency(h *history.History) int {
-	now, most := 0, 0
-	for _, e := range h.Events {
-		switch {
-		case e.Process == history.Nemesis:
+// countOverlaps counts the calls on one key that ran at the same time. A call of unknown
+// outcome runs until its completion was recorded. A read is quiet if no update was in
+// flight with it. Other reads may return several values, so they cannot show a lost write.
+func (s *figures) countOverlaps(h *history.History) {
+	running, writing, begun := 0, 0, 0 // calls and updates in flight, and updates so far
+	ended := map[int]int{}             // by process: the updates that had ended when its read began
+	for i := range h.Events {
+		e := &h.Events[i]
+		if e.Process == history.Nemesis {
+			continue
+		}
+		step := -1
+		if e.Kind == history.Invoke {
+			step = 1
+		}
+		running += step
+		switch s.most = max(s.most, running); {
+		case e.F != "read":
+			writing, begun = writing+step, begun+max(step, 0)
 		case e.Kind == history.Invoke:
-			now++
-			most = max(most, now)
-		default:
-			now--
+			ended[e.Process] = begun - writing
+		case e.Kind == history.OK:
+			if s.reads++; ended[e.Process] == begun {
+				s.quiet++
+			}
 		}
 	}
-	return most
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/checker/availability"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // pictureWidth is the number of columns for the time of a run.
@@ -33,7 +34,7 @@ func drawPicture(a *availability.Report) string {
 	for _, side := range rows {
 		fmt.Fprintf(&b, "%-9s %s\n", side, drawPhases(a, end, func(p availability.Phase) rune { return drawBar(answeredIn(a, p, side)) }))
 	}
-	last := fmt.Sprintf("%.0f s", end.Seconds())
+	last := words.PreciseTime(end, 0)
 	fmt.Fprintf(&b, "%-9s 0 s%*s\n", "", pictureWidth-3, last)
 	b.WriteString("The height is the share of calls that were answered.\n")
 	return b.String()
@@ -56,7 +57,7 @@ func drawPhases(a *availability.Report, end time.Duration, draw func(availabilit
 func answeredIn(a *availability.Report, p availability.Phase, side string) (c availability.Counts) {
 	for _, r := range a.Rates {
 		if r.Phase == p.Name && (r.Side == side || r.Side == "all") {
-			c.OK, c.Fail, c.Info, c.Unmet = c.OK+r.OK, c.Fail+r.Fail, c.Info+r.Info, c.Unmet+r.Unmet
+			c.Add(r.Counts)
 		}
 	}
 	return c

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // screen writes messages for people to stderr. On a terminal, the last lines show the runs in
@@ -298,7 +299,7 @@ func (p *progress) Found(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.found = text
-	p.printLine(p.name, fmt.Sprintf("first violation after %.1f s: %s", p.at.Seconds(), text))
+	p.printLine(p.name, fmt.Sprintf("first violation after %s: %s", words.PreciseTime(p.at, 1), text))
 }
 
 // Event counts the events of clients, and prints the events of faults.
@@ -342,7 +343,7 @@ func (p *progress) noteFault(e history.Event) {
 		p.faults = append(p.faults, d)
 	}
 	fault := fmt.Sprintf("fault %d %s", d.ID, d.Fault)
-	at := fmt.Sprintf("%.1f s of the run", e.Time.Seconds())
+	at := words.PreciseTime(e.Time, 1) + " of the run"
 	switch {
 	case e.Err != "":
 		p.printLine(p.name, fmt.Sprintf("%s at %s: %s", fault, at, e.Err))
@@ -359,14 +360,14 @@ func (p *progress) noteFault(e history.Event) {
 func (p *progress) status() string {
 	if p.ended > 0 && strings.HasPrefix(p.phase, "running") {
 		what, limit, _ := strings.Cut(p.phase, " for ")
-		return fmt.Sprintf("%s, %.0f s of %s: %s", what, p.at.Seconds(), limit, p.traffic())
+		return fmt.Sprintf("%s, %s of %s: %s", what, words.PreciseTime(p.at, 0), limit, p.traffic())
 	}
 	text := p.phase
 	if p.step != "" {
 		text = strings.TrimPrefix(text+": "+p.step, ": ")
 	}
 	if d := time.Since(p.since); d >= time.Second && text != "" {
-		text += fmt.Sprintf(", for %.0f s", d.Seconds())
+		text += ", for " + words.PreciseTime(d, 0)
 	}
 	return text
 }

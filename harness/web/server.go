@@ -19,6 +19,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capstan-dev/capstan/internal/words"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 	"github.com/capstan-dev/capstan/reports/overview"
@@ -245,7 +246,7 @@ func formatAge(t time.Time) string {
 	d := time.Since(t)
 	switch {
 	case d < 2*time.Minute:
-		return fmt.Sprintf("%.0f s ago", d.Seconds())
+		return words.PreciseTime(d, 0) + " ago"
 	case d < 2*time.Hour:
 		return fmt.Sprintf("%.0f min ago", d.Minutes())
 	}

@@ -1,5 +1,5 @@
 // Package settled defines the end of a history: which reads are final, and what they prove
-// about a write. The verdict about a set and the counts of lost writes all come from here.
+// about a write. The verdicts about sets and counters, and the counts of lost writes, use it.
 package settled
 
 import (
@@ -41,7 +41,7 @@ func Healed(h *history.History) Moment {
 	if h.Cut {
 		return Moment{At: history.Forever}
 	}
-	var healed Moment
+	healed := Moment{Index: -1}
 	for _, w := range history.Windows(h) {
 		if w.Stopped {
 			healed = Later(healed, Moment{w.End, -1})

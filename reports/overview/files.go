@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/checker"
+	"github.com/capstan-dev/capstan/internal/words"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 	"github.com/capstan-dev/capstan/reports/internal/junit"
@@ -227,7 +228,7 @@ func columnsOf(c *Cell) []column {
 	}
 }
 
-func seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }
+func seconds(d time.Duration) string { return words.PreciseTime(d, 1) }
 
 // formatSides writes the share of answered calls of each side.
 func formatSides(all []Side) string {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/capstan-dev/capstan/checker"
@@ -83,8 +82,7 @@ type check struct {
 	adds  []call // adds that did not fail
 	acked runningSum
 	ends  reachableSums  // the possible values of a final read
-	from  time.Duration  // final reads are invoked after this time
-	last  map[string]int // for each node or process, the invocation of its last read
+	quiet settled.Moment // final reads are invoked after this moment
 	res   checker.Result
 	d     figures
 }
@@ -92,16 +90,15 @@ type check struct {
 // runningSum contains the sum of all adds up to each time.
 type runningSum struct {
 	at    []time.Duration
-	index []int // index of the event
 	total []int64
 }
 
-func (s *runningSum) push(at time.Duration, index int, delta int64) {
+func (s *runningSum) push(at time.Duration, delta int64) {
 	last := int64(0)
 	if n := len(s.total); n > 0 {
 		last = s.total[n-1]
 	}
-	s.at, s.index, s.total = append(s.at, at), append(s.index, index), append(s.total, last+delta)
+	s.at, s.total = append(s.at, at), append(s.total, last+delta)
 }
 
 // sumBefore returns the sum of all adds before time t.
@@ -123,10 +120,7 @@ func (c counter) Check(ctx context.Context, h *history.History) (checker.Result,
 		return checker.Result{}, err
 	}
 	k.d.Found = map[string]int{}
-	k.last = map[string]int{}
-	for i := range k.reads {
-		k.last[placeOf(&k.reads[i])] = k.reads[i].Invoke
-	}
+	final := k.findFinals()
 	possible := k.possibleSums()
 	sessions := map[int]*call{}
 	for i := range k.reads {
@@ -134,7 +128,7 @@ func (c counter) Check(ctx context.Context, h *history.History) (checker.Result,
 			return k.res, err
 		}
 		r := &k.reads[i]
-		k.checkRead(r, possible[i])
+		k.checkRead(r, possible[i], final[i])
 		if last := sessions[r.Process]; last != nil && r.Out < last.Out && !k.o.Eventual && !k.o.Decrements {
 			k.addAnomaly("nonmonotonic", fmt.Sprintf("%s read %d at %s, after it had read %d at %s: a counter that is only added to went back",
 				words.Process(r.Process, r.Node), r.Out, words.Time(r.End), last.Out, words.Time(last.End)), last, r)
@@ -192,8 +186,8 @@ func (k *check) loadHistory(h *history.History) error {
 	if !fitsInt64(k.adds) {
 		return errors.New("the adds sum up to 2^62 or more, which is beyond what is counted here")
 	}
+	k.quiet = settled.Healed(h)
 	k.sumAdds()
-	k.from = max(k.from, settled.Healed(h).At)
 	return nil
 }
 
@@ -216,7 +210,7 @@ func (k *check) sumAdds() {
 			continue
 		}
 		k.d.SumOK += a.In
-		k.from = max(k.from, a.End)
+		k.quiet = settled.Later(k.quiet, settled.Moment{At: a.End, Index: a.Complete})
 	}
 	k.ends = reachableSums{{k.d.SumOK, k.d.SumOK}}
 	for _, a := range k.adds {
@@ -228,31 +222,22 @@ func (k *check) sumAdds() {
 	slices.SortStableFunc(byEnd, func(a, b call) int { return cmp.Compare(a.End, b.End) })
 	for _, a := range byEnd {
 		if a.Outcome == history.OK {
-			k.acked.push(a.End, a.Complete, a.In)
+			k.acked.push(a.End, a.In)
 		}
 	}
 }
 
-// placeOf returns the node of a read, or its process if it has no node.
-func placeOf(r *call) string {
-	if r.Node != "" {
-		return r.Node
+// findFinals says for each read whether it is final. Adds of unknown outcome need not have
+// begun before it, because a final read may lack them anyway.
+func (k *check) findFinals() []bool {
+	reads, final := make([]settled.Read, len(k.reads)), make([]bool, len(k.reads))
+	for i, r := range k.reads {
+		reads[i] = settled.Read{Node: r.Node, Process: r.Process, Begun: settled.Moment{At: r.Start, Index: r.Invoke}}
 	}
-	return strconv.Itoa(r.Process)
-}
-
-// isFinal returns true for the last read of its node or process, if the read
-// was invoked after the last add and the last heal. At equal times, the order
-// of the events decides.
-func (k *check) isFinal(r *call) bool {
-	if k.last[placeOf(r)] != r.Invoke {
-		return false
+	for _, i := range settled.EndOf(reads, k.quiet, nil).Finals {
+		final[i] = true
 	}
-	if r.Start > k.from {
-		return true
-	}
-	n := len(k.acked.index)
-	return r.Start == k.from && (n == 0 || k.acked.at[n-1] < k.from || k.acked.index[n-1] < r.Invoke)
+	return final
 }
 
 // For each read, possibleSums returns the smallest and the largest sum of the
@@ -280,8 +265,8 @@ func (k *check) possibleSums() []span {
 	return out
 }
 
-func (k *check) checkRead(r *call, possible span) {
-	final, low := k.isFinal(r), int64(math.MinInt64)
+func (k *check) checkRead(r *call, possible span, final bool) {
+	low := int64(math.MinInt64)
 	if final {
 		k.d.FinalReads++
 		k.d.Final = &r.Out
@@ -332,7 +317,7 @@ func (k *check) decideVerdict() {
 		k.res.Verdict, k.res.Reason = checker.Invalid, k.res.Anomalies[0].Text
 	case len(k.adds) == 0:
 		k.res.Verdict, k.res.Reason = checker.Unknown, "nothing was added"
-	case k.from == history.Forever:
+	case k.quiet.At == history.Forever:
 		k.res.Verdict, k.res.Reason = checker.Unknown, "the history is cut off: later reads may include the missing adds"
 	case k.d.FinalReads == 0:
 		k.res.Verdict, k.res.Reason = checker.Unknown, "no read was invoked after the last add had completed and the last fault was healed, so losses cannot be determined"
