@@ -46,12 +46,10 @@ func appendCanonical(b, v []byte, i int) ([]byte, int, error) {
 	switch c := v[i]; {
 	case c == '"':
 		end := endOf(v, i)
-		b, err := appendUnescaped(b, v[i+1:end-1])
-		return b, end, err
-	case c == '[':
-		return appendArray(b, v, i)
-	case c == '{':
-		return appendObject(b, v, i)
+		text, err := unescape(v[i+1 : end-1])
+		return appendString(b, string(text)), end, err
+	case c == '[' || c == '{':
+		return appendParts(b, v, i)
 	case c == '-' || c >= '0' && c <= '9':
 		end := endOf(v, i)
 		return appendNumber(b, v[i:end]), end, nil
@@ -60,37 +58,21 @@ func appendCanonical(b, v []byte, i int) ([]byte, int, error) {
 	return append(b, v[i:end]...), end, nil
 }
 
-func appendArray(b, v []byte, i int) (_ []byte, end int, err error) {
-	b = append(b, '[')
-	for i++; v[i] != ']'; {
-		if v[i] == ',' {
-			b = append(b, ',')
-			i++
-		}
-		if b, i, err = appendCanonical(b, v, i); err != nil {
-			return b, i, err
-		}
-	}
-	return append(b, ']'), i + 1, nil
-}
-
-func appendObject(b, v []byte, i int) (_ []byte, end int, err error) {
+// appendParts is appendCanonical for an array or an object.
+func appendParts(b, v []byte, i int) (_ []byte, end int, err error) {
 	start := len(b)
-	b = append(b, '{')
-	for i++; v[i] != '}'; {
-		if v[i] == ',' {
-			b = append(b, ',')
-			i++
+	for b, i = append(b, v[i]), i+1; v[i] != ']' && v[i] != '}'; {
+		if v[i] == ',' || v[i] == ':' {
+			b, i = append(b, v[i]), i+1
 		}
 		if b, i, err = appendCanonical(b, v, i); err != nil {
 			return b, i, err
 		}
-		if b, i, err = appendCanonical(append(b, ':'), v, i+1); err != nil {
-			return b, i, err
-		}
 	}
-	b = append(b, '}')
-	return b, i + 1, sortObject(b[start:])
+	if b = append(b, v[i]); v[i] == '}' {
+		err = sortObject(b[start:])
+	}
+	return b, i + 1, err
 }
 
 // sortObject sorts the members of an object by name, in place.
@@ -166,15 +148,8 @@ var (
 	errSurrogate = errors.New("a string has half of a surrogate pair")
 )
 
-// appendUnescaped appends a string to b in its canonical form. s is the string
-// as it stands in the JSON text, without the quotes.
-func appendUnescaped(b, s []byte) ([]byte, error) {
-	text, err := unescape(s)
-	if err != nil {
-		return b, err
-	}
-	return appendQuoted(b, text), nil
-}
+// escapes may follow a backslash, like u. The last one exists only in EDN.
+const escapes = `"\/bfnrt'`
 
 // unescape returns the text of a string. s is the string as it stands in the
 // JSON text, without the quotes.
@@ -192,8 +167,8 @@ func unescape(s []byte) ([]byte, error) {
 			continue
 		}
 		i++
-		if at := strings.IndexByte(`"\/bfnrt`, s[i]); at >= 0 {
-			out = append(out, "\"\\/\b\f\n\r\t"[at])
+		if at := strings.IndexByte(escapes, s[i]); at >= 0 {
+			out = append(out, "\"\\/\b\f\n\r\t'"[at])
 			continue
 		}
 		r := decodeEscape(s[i:])

@@ -74,8 +74,11 @@ func (d *decoder) expected(at int, b []byte) *slot {
 // startsWith is faster than bytes.HasPrefix for a short prefix. b must not be shorter.
 func startsWith(b, prefix []byte) bool {
 	n, order := len(prefix), binary.LittleEndian
-	if n < 8 || n > 16 {
+	switch {
+	case n < 4 || n > 16:
 		return string(b[:n]) == string(prefix)
+	case n < 8:
+		return order.Uint32(b) == order.Uint32(prefix) && order.Uint32(b[n-4:]) == order.Uint32(prefix[n-4:])
 	}
 	return order.Uint64(b) == order.Uint64(prefix) && order.Uint64(b[n-8:]) == order.Uint64(prefix[n-8:])
 }

@@ -69,7 +69,7 @@ func newTableReader(r io.Reader, separator rune) *csv.Reader {
 // readTable reads a CSV file. Each row is decoded like a JSON object with the names
 // of the header.
 func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields) error {
-	buffered := bufio.NewReaderSize(s.counted(r, bufferSize), bufferSize)
+	buffered := bufio.NewReaderSize(r, bufferSize)
 	start, _ := buffered.Peek(bufferSize) // an error comes again when the rows are read
 	if bytes.IndexByte(start, '\r') >= 0 && bytes.IndexByte(start, '\n') < 0 {
 		buffered = bufio.NewReaderSize(returnsAsNewlines{buffered}, bufferSize)
@@ -97,7 +97,7 @@ func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields) error {
 			return fmt.Errorf("read history: %w", err)
 		}
 		line, _ := in.FieldPos(0)
-		line += header.line
+		line, s.read = line+header.line, in.InputOffset()
 		empty := true
 		for i := range cells {
 			cells[i] = strings.TrimSpace(cells[i])

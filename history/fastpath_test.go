@@ -17,7 +17,7 @@ func TestUsualRecordsNeedNoMemory(t *testing.T) {
 	for record, read := range map[string]func(*historyBuilder, io.Reader) error{
 		`{"index":%d,"time":1234567890,"due":90,"process":19,"type":"invoke","f":"write","node":"n1","value":[1,{"a":null}]}`: lines,
 		`{"value": [["r", 5, [1, 2]]], "index": %d, "type": "ok", "process": "a", "f": "txn", "key": "x", "note": 1}`:         lines,
-		"{\n \"index\": %d,\n \"type\": \"ok\"\n}":                                          func(s *historyBuilder, r io.Reader) error { return s.readValues(r, nil, false) },
+		"{\n \"index\": %d,\n \"type\": \"ok\"\n}":                                          func(s *historyBuilder, r io.Reader) error { return s.readValues(r, nil) },
 		`{:index %d, :type :ok, :process 3, :f :txn, :value [[:r :x #{2 1}] (:w "y" nil)]}`: func(s *historyBuilder, r io.Reader) error { return s.readEDN(r, nil) },
 	} {
 		var text strings.Builder

@@ -64,7 +64,7 @@ func prepare(name string, f *os.File) (*File, error) {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
 	packed, marked := bytes.HasPrefix(start, []byte{0x1f, 0x8b}), false
-	for _, mark := range []string{"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"} { // the byte order marks of UTF-8 and UTF-16
+	for _, mark := range []string{byteOrderMark, "\xff\xfe", "\xfe\xff"} { // the byte order marks of UTF-8 and UTF-16
 		marked = marked || bytes.HasPrefix(start, []byte(mark))
 	}
 	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && !packed && !marked {
@@ -166,7 +166,7 @@ func (f *File) readEvents(b *historyBuilder, format Format, ignore ignoredFields
 	case stepLines:
 		return b.readSteps(in)
 	case JSONArray, jsonValues:
-		return b.readValues(in, ignore, format == JSONArray)
+		return b.readValues(in, ignore)
 	default:
 		return b.readLines(in, ignore)
 	}

@@ -72,3 +72,38 @@ func readHistory(t *testing.T, f txtar.File) string {
 	}
 	return b.String()
 }
+
+// TestEverythingAfterAListCounts checks that nothing after the first list is dropped.
+func TestEverythingAfterAListCounts(t *testing.T) {
+	const list = `[{"process":0,"type":"invoke","f":"read"},{"process":0,"type":"ok","f":"read","value":1}]` + "\n"
+	for rest, want := range map[string]string{list: "", "[]" + list: "", "x": ":2:1: not JSON", "[": "ends inside the list"} {
+		path := filepath.Join(t.TempDir(), "history.json")
+		if err := os.WriteFile(path, []byte(list+rest), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		h, _, err := history.Open(path)
+		if want == "" && (err != nil || len(h.Events) != 4) || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+			t.Errorf("with %q: got %d events and %v, want %q", rest, len(h.Events), err, want)
+		}
+	}
+}
+
+// TestRecordsAtTheEndOfTheBuffer moves two records over the end of the first 64 KiB.
+func TestRecordsAtTheEndOfTheBuffer(t *testing.T) {
+	for _, text := range []string{
+		`{"process":"ann","type":"ok","f":"read","value":[1.0,"\u00e9"]}` + "\n",
+		`{"process":"ann", "type":"ok",` + "\n" + `"f":"read","value":[1,"é"]}`,
+		`#a.Op{:process :ann, #_ 1 :type :ok :f :read :value [2/2 "\u00e9"]} ; x` + "\n",
+	} {
+		for shift := range len(text) + 2 {
+			path := filepath.Join(t.TempDir(), "history")
+			if err := os.WriteFile(path, []byte(text+strings.Repeat(" ", 64<<10-len(text)-shift)+text+text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			h, _, err := history.Open(path)
+			if err != nil || len(h.Events) != 3 || len(h.Clients) != 1 || string(h.Events[1].Value) != `[1,"é"]` || int(h.Events[2].Line) != 1+2*strings.Count(text, "\n") {
+				t.Fatalf("%s, shifted by %d: got %v, %v and %v", text, shift, h.Events, h.Clients, err)
+			}
+		}
+	}
+}

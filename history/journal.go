@@ -192,16 +192,11 @@ func (j *Journal) sortByTime() error {
 		return fmt.Errorf("sort journal: %w", err)
 	}
 	defer f.Close()
-	h := &History{}
-	var values valueStore
-	err = eachLine(f, &decoder{}, func(r *record) error {
-		r.Value = values.keep(r.Value)
-		h.Events = append(h.Events, r.Event)
-		return nil
-	})
-	if err != nil {
+	all := historyBuilder{progress: progress{size: sizeOf(f)}}
+	if err := all.readLines(f, nil); err != nil {
 		return fmt.Errorf("sort journal: %w", err)
 	}
+	h := &History{Events: all.events}
 	h.Sort()
 	for i := range h.Events {
 		h.Events[i].Index = i
@@ -213,7 +208,9 @@ func (j *Journal) sortByTime() error {
 }
 
 // Write writes the history as JSON lines.
-func Write(w io.Writer, h *History) error {
+func Write(w io.Writer, h *History) error { return writeLines(w, h, appendLine) }
+
+func writeLines(w io.Writer, h *History, appendLine func([]byte, Event) ([]byte, error)) error {
 	out := bufio.NewWriterSize(w, 256<<10)
 	var b []byte
 	for _, e := range h.Events {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/maphash"
-	"io"
 	"math"
 	"slices"
 
@@ -20,7 +19,7 @@ const (
 	// The limits are checked after each checkEvery events. The size of the whole history
 	// is estimated as soon as `sample` bytes were read.
 	checkEvery = 1 << 12
-	sample     = 1 << 20
+	sample     = 256 << 10
 	bufferSize = 64 << 10
 )
 
@@ -29,24 +28,6 @@ type progress struct {
 	size   int64 // 0 if unknown
 	read   int64
 	memory int64 // 0: not determined yet
-}
-
-// counted returns a reader that updates the progress. The last `buffered` bytes do not
-// count, because they may not have been decoded yet.
-func (p *progress) counted(r io.Reader, buffered int64) io.Reader {
-	p.read = -buffered
-	return countingReader{r, &p.read}
-}
-
-type countingReader struct {
-	r io.Reader
-	n *int64
-}
-
-func (c countingReader) Read(p []byte) (int, error) {
-	n, err := c.r.Read(p)
-	*c.n += int64(n)
-	return n, err
 }
 
 // share returns the part of the file that was read, or 0 if it is too early to tell.
@@ -61,7 +42,7 @@ func (p *progress) share() float64 {
 // `events` events, whose values have `values` bytes.
 func (p *progress) checkLimits(events int, values int64, line int32) error {
 	need := float64(events)*eventBytes + float64(values)
-	if p.memory == 0 && need > 4*sample {
+	if p.memory == 0 && need > 4<<20 {
 		p.memory = memory.Available()
 	}
 	// The first records may be shorter than the others, so the estimate must be far off

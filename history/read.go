@@ -1,8 +1,6 @@
 package history
 
 import (
-	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -88,10 +86,6 @@ func Read(r io.Reader, ignore ...string) (*History, error) {
 	return s.build(s.readLines(r, ignoreFields(ignore)))
 }
 
-func (s *historyBuilder) readLines(r io.Reader, ignore ignoredFields) error {
-	return eachLine(s.counted(r, bufferSize), s.decoder(ignore), s.add)
-}
-
 // ignoredFields has the names of the fields that are treated as missing. The
 // value is true after an event had the field.
 type ignoredFields map[string]bool
@@ -131,84 +125,4 @@ func sizeOf(f *os.File) int64 {
 		return 0
 	}
 	return info.Size()
-}
-
-// eachLine decodes JSON lines one at a time, until `use` returns an error.
-func eachLine(r io.Reader, d *decoder, use func(*record) error) error {
-	in := lineReader{r: bufio.NewReaderSize(r, bufferSize)}
-	for {
-		b, err := in.next()
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		ev, perr := d.decodeLine(b)
-		if perr != nil {
-			perr.Line = in.line
-			perr.Col += in.indent
-			if perr.Truncated = perr.Truncated && in.last; perr.Truncated {
-				perr.Msg = "the last line is cut off: " + perr.Msg
-			}
-			return perr
-		}
-		ev.Line = int32(in.line)
-		if err := use(ev); err != nil {
-			return err
-		}
-	}
-}
-
-// lineReader returns the lines that are not blank.
-type lineReader struct {
-	r      *bufio.Reader
-	long   []byte
-	line   int  // the number of the last line returned
-	indent int  // how many bytes were trimmed from the left of this line
-	last   bool // the line has no newline
-}
-
-func (l *lineReader) next() ([]byte, error) {
-	for {
-		b, err := l.rawLine()
-		if err != nil {
-			return nil, err
-		}
-		if l.line == 1 {
-			b = bytes.TrimPrefix(b, []byte("\xef\xbb\xbf"))
-		}
-		if l.indent = skipBlanks(b, 0); l.indent < len(b) {
-			for isBlank(b[len(b)-1]) {
-				b = b[:len(b)-1]
-			}
-			return b[l.indent:], nil
-		}
-	}
-}
-
-func (l *lineReader) rawLine() ([]byte, error) {
-	l.long = l.long[:0]
-	l.line++
-	for {
-		b, err := l.r.ReadSlice('\n')
-		switch {
-		case err == nil && len(l.long) == 0:
-			return b, nil
-		case err != nil && err != bufio.ErrBufferFull && err != io.EOF:
-			return nil, fmt.Errorf("read history, line %d: %w", l.line, err)
-		case len(l.long)+len(b) > MaxLine:
-			return nil, &ParseError{Line: l.line, Col: MaxLine, Msg: fmt.Sprintf("the line is longer than %d MiB, want one event a line", MaxLine>>20)}
-		}
-		l.long = append(l.long, b...)
-		switch {
-		case err == io.EOF && len(l.long) == 0:
-			return nil, io.EOF
-		case err == io.EOF:
-			l.last = true
-			return l.long, nil
-		case err == nil:
-			return l.long, nil
-		}
-	}
 }

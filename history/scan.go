@@ -215,7 +215,7 @@ func (s *skipper) quoted(b []byte, i int) (int, bool) {
 					return i, false
 				}
 				for _, h := range b[i+1 : i+5] {
-					if !(h >= '0' && h <= '9' || h >= 'a' && h <= 'f' || h >= 'A' && h <= 'F') {
+					if !isHex(h) {
 						return i, false
 					}
 				}
@@ -227,6 +227,8 @@ func (s *skipper) quoted(b []byte, i int) (int, bool) {
 	}
 	return i, false
 }
+
+func isHex(c byte) bool { return c-'0' <= 9 || c|0x20-'a' < 6 }
 
 // skipPlain skips the most common characters of a string, which need no check.
 func skipPlain(b []byte, i int) int {

@@ -37,6 +37,20 @@ func isChronological(events []Event) bool {
 
 // sortByTime keeps the order of events with equal times.
 func sortByTime(events []Event) {
+	// In most files, each event is near its place. Then an insertion sort needs no memory.
+	for i, moves := 1, 0; moves <= 32*i; i++ {
+		if i >= len(events) {
+			return
+		}
+		at := i
+		for at > 0 && events[at-1].Time > events[i].Time {
+			at--
+		}
+		if e := events[i]; at < i {
+			moves += copy(events[at+1:], events[at:i])
+			events[at] = e
+		}
+	}
 	rearrange(events, orderBy(events, func(e *Event) int64 { return int64(e.Time) }))
 }
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/capstan-dev/capstan/checker"
@@ -25,7 +26,8 @@ import (
 // say. The error names the option or the spelling that says it.
 func (o Options) ask(ctx context.Context, m Model, h *history.History, t *history.Table, found checker.Result) error {
 	o.Certificates = nil
-	a := asker{o, ctx, m, h, t, found.Anomalies}
+	a := asker{o: o, ctx: ctx, m: m, h: h, t: t, found: found.Anomalies}
+	a.unexplained = sync.OnceValue(a.findUnexplained)
 	for _, question := range []func() error{a.ignoresElements, a.lostValues, a.readElsewhere} {
 		if err := question(); err != nil {
 			return err
@@ -51,6 +53,8 @@ type asker struct {
 	h     *history.History
 	t     *history.Table
 	found []checker.Anomaly
+
+	unexplained func() []unexplained
 }
 
 // judge returns the result that the history would have with other options, or another
@@ -233,7 +237,7 @@ func (a *asker) beforeItsWrite() error {
 	if !strings.HasSuffix(a.m.Name, "register") || a.h.Timeless() {
 		return nil
 	}
-	for _, u := range a.eachUnexplained() {
+	for _, u := range a.unexplained() {
 		for key, name := range a.t.Keys {
 			for n := range a.t.Len(key) {
 				w := a.t.Pair(key, n)
@@ -251,20 +255,22 @@ var provesNothing = regexp.MustCompile(`(?i)time[d -]*out|deadline|reset|broken 
 // mayHaveHappened asks about calls of type fail whose error does not prove that they had no
 // effect, if the answers fit better with such an effect.
 func (a *asker) mayHaveHappened() error {
-	var first *history.Event
+	doubtful := func(e history.Event) bool {
+		return e.Kind == history.Fail && e.Process != history.Nemesis && e.Refusal == history.OtherRefusal && e.F != "read" && e.F != "get" && provesNothing.MatchString(e.Err)
+	}
+	first := slices.IndexFunc(a.h.Events, doubtful)
+	if first < 0 {
+		return nil
+	}
 	b := a.changed(func(e *history.Event) {
-		if e.Kind == history.Fail && e.Refusal == history.OtherRefusal && e.F != "read" && e.F != "get" && provesNothing.MatchString(e.Err) {
-			if first == nil {
-				was := *e
-				first = &was
-			}
+		if doubtful(*e) {
 			e.Kind = history.Info
 		}
 	})
-	if first == nil || len(b.judge(a.o, a.m).Anomalies) >= len(a.found) {
+	if len(b.judge(a.o, a.m).Anomalies) >= len(a.found) {
 		return nil
 	}
-	return &history.MalformedError{Event: *first, Msg: wantInfo(*first)}
+	return &history.MalformedError{Event: a.h.Events[first], Msg: wantInfo(a.h.Events[first])}
 }
 
 func wantInfo(e history.Event) string {
@@ -279,10 +285,11 @@ type unexplained struct {
 	value string
 }
 
-// eachUnexplained returns the answers that no earlier operation explains.
-func (a *asker) eachUnexplained() (out []unexplained) {
+// findUnexplained returns the answers that no earlier operation explains.
+func (a *asker) findUnexplained() (out []unexplained) {
+	first := map[string]int{} // by value: the position of the first operation that gives it
 	for key, name := range a.t.Keys {
-		first := map[string]int{} // by value: the position of the first operation that gives it
+		clear(first)
 		for n := range a.t.Len(key) {
 			p := a.t.Pair(key, n)
 			if returnsValues(p.F()) || p.F() == "contains" || p.F() == "remove" {
@@ -327,7 +334,7 @@ func (a *asker) ignoresElements() error {
 	if a.m.Name != "causal-reverse" {
 		return nil
 	}
-	for _, u := range a.eachUnexplained() {
+	for _, u := range a.unexplained() {
 		return &history.MalformedError{Event: *u.Event, Msg: fmt.Sprintf("value: it has %.60s, which nobody had written, so model %s would ignore it; if it is a version or a revision, leave it out, or write [version, value] and use --model versioned-register", u.value, a.m.Name)}
 	}
 	return nil
@@ -347,7 +354,7 @@ func (a *asker) meansNothing() error {
 		return e.F == "write" && e.Kind == history.Invoke && (jsonvalue.IsNull(e.Value) || pair && a.t.Keys[0] != "" && jsonvalue.IsNull(v))
 	})
 	answers := map[string][]*history.Event{}
-	for _, u := range a.eachUnexplained() {
+	for _, u := range a.unexplained() {
 		if isNilWord(u.value) {
 			answers[u.value] = append(answers[u.value], u.Event)
 		}
@@ -475,7 +482,7 @@ func (a *asker) wasEmpty() error {
 // added them. The elements are in the order in which the key must have had them.
 func (a *asker) firstElements() map[string]string {
 	elements, known := map[string][]string{}, map[[2]string]bool{}
-	for _, u := range a.eachUnexplained() {
+	for _, u := range a.unexplained() {
 		if at := [2]string{u.key, u.value}; !known[at] {
 			known[at], elements[u.key] = true, append(elements[u.key], u.value)
 		}

@@ -22,48 +22,50 @@ func otherSpelling(m Model, t *history.Table) (err error) {
 		return nil
 	}
 	type place struct{ key, value string }
-	exact := map[place]bool{}
-	eachGiven := func(use func(p place, e *history.Event)) {
-		for key, name := range t.Keys {
-			for n := range t.Len(key) {
-				if e := t.Pair(key, n).Invoke; !returnsValues(e.F) {
-					eachValue(t.Value(key, e), func(v string) { use(place{name, v}, e) })
-				}
+	eachGiven := func(key int, use func(v string, e *history.Event)) {
+		for n := range t.Len(key) {
+			if e := t.Pair(key, n).Invoke; !returnsValues(e.F) {
+				eachValue(t.Value(key, e), func(v string) { use(v, e) })
 			}
 		}
 	}
-	eachGiven(func(p place, _ *history.Event) { exact[p] = true })
 	given := sync.OnceValue(func() map[place]*history.Event { // by jsonvalue.Plain
 		all := map[place]*history.Event{}
-		eachGiven(func(p place, e *history.Event) {
-			for _, form := range jsonvalue.PlainForms(p.value) {
-				all[place{jsonvalue.Plain(p.key), form}] = e
-			}
-		})
+		for key, name := range t.Keys {
+			plain := jsonvalue.Plain(name)
+			eachGiven(key, func(v string, e *history.Event) {
+				for _, form := range jsonvalue.PlainForms(v) {
+					all[place{plain, form}] = e
+				}
+			})
+		}
 		return all
 	})
+	exact, one := map[string]bool{}, holdsOne(m.Name)
 	for key, name := range t.Keys {
+		clear(exact)
+		eachGiven(key, func(v string, _ *history.Event) { exact[v] = true })
 		for n := range t.Len(key) {
 			p := t.Pair(key, n)
 			if !returnsValues(p.F()) || p.Outcome() != history.OK {
 				continue
 			}
 			whole := t.Value(key, p.Complete)
-			if holdsOne(m.Name) && !exact[place{name, string(whole)}] {
+			if one && !exact[string(whole)] {
 				eachPart(whole, func(v string) {
-					if err == nil && exact[place{name, v}] && v != "null" {
+					if err == nil && exact[v] && v != "null" {
 						err = &history.MalformedError{Event: *p.Complete, Msg: fmt.Sprintf("value: it is %.60s, and only %.60s was written; if the rest is a version or a revision, leave it out", whole, v)}
 					}
 				})
 			}
 			eachValue(whole, func(v string) {
-				if err != nil || exact[place{name, v}] {
+				if err != nil || exact[v] {
 					return
 				}
 				e := given()[place{jsonvalue.Plain(name), jsonvalue.Plain(v)}]
 				if e == nil {
-					eachGiven(func(p place, whole *history.Event) {
-						if p.key == name && contains(v, p.value) {
+					eachGiven(key, func(given string, whole *history.Event) {
+						if contains(v, given) {
 							e = whole
 						}
 					})
