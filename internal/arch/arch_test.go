@@ -40,7 +40,7 @@ var layers = [][]string{
 	{"checker/internal/txn/explain"},
 	{"plan/yamlnode"},
 	{"checker", "workloads/gen", "cluster", "plan"},
-	{"checker/early", "checker/strength", "internal/transcript"},
+	{"checker/early", "checker/strength", "checker/lostwrites", "internal/transcript"},
 	{"internal/agent/fusefs"},
 	{"internal/agent"},
 	{"internal/agent/pod"},

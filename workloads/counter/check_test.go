@@ -273,3 +273,12 @@ func BenchmarkCounter(b *testing.B) {
 		})
 	}
 }
+
+// The read began before the add that was invoked first was acknowledged, at the same time.
+func TestReadBetweenAcknowledgementsOfOneTimeIsNotFinal(t *testing.T) {
+	h := transcript.Parse(t, "1 invoke add 1\n2 invoke add 2\n2 ok add 2\n3 invoke read\n1 ok add 1\n3 ok read 2")
+	h.Events[3].Time, h.Events[4].Time = h.Events[2].Time, h.Events[2].Time
+	if r := checker.Run(t.Context(), counter.NewChecker(counter.Options{}), h); r.Verdict != checker.Unknown {
+		t.Errorf("%v: %s", r.Verdict, r.Reason)
+	}
+}

@@ -47,7 +47,7 @@ type Options struct {
 // Options.Linearizable, stale and possibly lost elements also make the history
 // invalid. If there is no final read, or if elements are possibly lost, the
 // verdict is never valid. Package lostwrites counts the lost elements that were
-// acknowledged; it is more careful if the history has no nodes.
+// acknowledged.
 //
 // The time is proportional to the total length of the reads plus the number of
 // adds. The memory is proportional to the number of elements.
