@@ -94,7 +94,7 @@ func (c *check) decodeStep(o *op, s, asked step, answered *bool) (err error) {
 			v = inner
 		}
 		r.message = c.messageNumber(c.keyNumber(s.args[0]), c.valueNumber(v))
-		o.sends = c.appendRecord(o.sends, r)
+		o.sends = append(o.sends, r)
 		return nil
 	case string(s.name) == "abort" && s.n == 0:
 		return nil
@@ -115,17 +115,6 @@ func (c *check) decodeStep(o *op, s, asked step, answered *bool) (err error) {
 
 func sameList(a, b json.RawMessage) bool {
 	return len(a) > 0 && a[0] == '[' && jsonvalue.Canonical(a) == jsonvalue.Canonical(b)
-}
-
-// appendRecord is like append, but takes the memory for short lists from one block.
-func (c *check) appendRecord(list []record, r record) []record {
-	if list == nil {
-		if len(c.spare) == 0 {
-			c.spare = make([]record, 1024)
-		}
-		list, c.spare = c.spare[:0:1], c.spare[1:]
-	}
-	return append(list, r)
 }
 
 // decodePoll decodes the result of a poll: {key [[offset value] ...]}.

@@ -170,7 +170,6 @@ type check struct {
 	shared   map[identity]int32
 	small    int64    // see valueNumber
 	scratch  []record // for decodePlainPoll
-	spare    []record // memory for the records of further operations
 	messages []message
 	ops      []op
 	blind    bool // the result of some poll is unknown, so this poll may have taken messages
