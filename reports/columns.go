@@ -117,7 +117,7 @@ func packOperations(ops *operationList, of []dataFinding) packed {
 	var f, node names
 	var numbers []*packer
 	for _, name := range []string{"start", "wait", "took", "event", "process", "node", "f", "state"} {
-		numbers = append(numbers, newPacker(name, gzip.BestSpeed))
+		numbers = append(numbers, newPacker(name, gzip.HuffmanOnly)) // they have few repetitions
 	}
 	words, errors := newPacker("words", goodForText), newPacker("error", goodForText)
 	at := map[int]uint64{} // the last node of each process
@@ -199,8 +199,8 @@ func (o *operation) state(f dataFinding) uint64 {
 }
 
 // goodForText is the gzip level for texts. With a higher gzip level, the
-// compressed texts are hardly smaller.
-const goodForText = 5
+// compressed texts are hardly smaller, and take three times as long.
+const goodForText = 6
 
 // packer compresses a column while it is written. All its writers end in memory, so
 // they return no errors.
