@@ -2,20 +2,20 @@ package cassandra
 
 import (
 	"context"
-	"embed"
-	"io/fs"
+	_ "embed"
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/deploy"
+	"github.com/capstan-dev/capstan/targets/internal/packaged"
 	"github.com/capstan-dev/capstan/targets/internal/releases"
 )
 
 const port = 9042
 
-//go:embed image
-var imageFiles embed.FS
+//go:embed pom.xml
+var pom []byte
 
 //go:embed entry.sh
 var entry []byte
@@ -24,14 +24,10 @@ var entry []byte
 var logback []byte
 
 func image() docker.Image {
-	files, err := fs.Sub(imageFiles, "image")
-	if err != nil {
-		panic("cassandra: embedded image files: " + err.Error())
-	}
-	return docker.Image{
-		Ref: "cassandra:5.0", Variable: "CAPSTAN_CASSANDRA_IMAGE", Name: "capstan-cassandra", Files: files, Roots: true,
-		Version: "5.0.9",
-	}
+	official := docker.Image{Ref: "cassandra:5.0", Variable: "CAPSTAN_CASSANDRA_IMAGE", Name: "capstan-cassandra"}
+	return packaged.Maven(official, pom, "5.0.9", "/opt/cassandra/lib",
+		"ENV CASSANDRA_HOME=/opt/cassandra",
+		"RUN groupadd -r cassandra --gid=999 && useradd -r -g cassandra --uid=999 cassandra && install -d -o cassandra -g cassandra -m 1777 /var/lib/cassandra")
 }
 
 // Images implements targets.Images.

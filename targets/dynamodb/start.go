@@ -2,9 +2,8 @@ package dynamodb
 
 import (
 	"context"
-	"embed"
+	_ "embed"
 	"fmt"
-	"io/fs"
 	"net"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -12,25 +11,20 @@ import (
 	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/deploy"
+	"github.com/capstan-dev/capstan/targets/internal/packaged"
 )
 
 const port = 8000
 
-//go:embed image
-var imageFiles embed.FS
+//go:embed pom.xml
+var pom []byte
 
 //go:embed entry.sh
 var entry []byte
 
 func image() docker.Image {
-	files, err := fs.Sub(imageFiles, "image")
-	if err != nil {
-		panic("dynamodb: embedded image files: " + err.Error())
-	}
-	return docker.Image{
-		Ref: "amazon/dynamodb-local:2.6.1", Variable: "CAPSTAN_DYNAMODB_IMAGE", Name: "capstan-dynamodb", Files: files, Roots: true,
-		Version: "2.6.1",
-	}
+	official := docker.Image{Ref: "amazon/dynamodb-local:2.6.1", Variable: "CAPSTAN_DYNAMODB_IMAGE", Name: "capstan-dynamodb"}
+	return packaged.Maven(official, pom, "2.6.1", "/opt/dynamodb/lib")
 }
 
 // scyllaImage returns the image of ScyllaDB. This image cannot be built

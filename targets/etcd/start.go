@@ -2,13 +2,12 @@ package etcd
 
 import (
 	"context"
-	"embed"
-	"io/fs"
 	"strings"
 
 	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/deploy"
+	"github.com/capstan-dev/capstan/targets/internal/packaged"
 )
 
 const (
@@ -20,20 +19,21 @@ const (
 	cpus   = 1
 )
 
-//go:embed image
-var imageFiles embed.FS
+// build compiles etcd. Release 3.4 is not a Go module, so it comes from Debian's package.
+const build = `mkdir /out \
+ && case $VERSION in \
+    v3.4*) apt-get install -y --no-install-recommends etcd-server \
+        && cp /usr/bin/etcd /out/ ;; \
+    *) go get go.etcd.io/etcd/server/v3@$VERSION \
+        && go build -trimpath -ldflags='-s -w' -o /out/etcd go.etcd.io/etcd/server/v3 ;; \
+    esac \
+ && /out/etcd --version | tee /dev/stderr | grep -q "^etcd Version: ${VERSION#v}\(\.\|$\)"`
 
 func image() docker.Image {
-	files, err := fs.Sub(imageFiles, "image")
-	if err != nil {
-		panic("etcd: embedded image files: " + err.Error())
-	}
 	// The official images of etcd are in several registries, and the user must
 	// choose one.
-	return docker.Image{
-		Variable: "CAPSTAN_ETCD_IMAGE", Name: "capstan-etcd", Files: files, Roots: true,
-		Version: "v3.7.3", Module: "go.etcd.io/etcd/server/v3",
-	}
+	official := docker.Image{Variable: "CAPSTAN_ETCD_IMAGE", Name: "capstan-etcd", Module: "go.etcd.io/etcd/server/v3"}
+	return packaged.WithGo(official, "v3.7.3", build, "RUN mkdir -p /var/lib/etcd")
 }
 
 // Images implements targets.Images.

@@ -3,10 +3,9 @@ package kafka
 import (
 	"cmp"
 	"context"
-	"embed"
+	_ "embed"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/deploy"
+	"github.com/capstan-dev/capstan/targets/internal/packaged"
 	"github.com/capstan-dev/capstan/targets/internal/releases"
 	"github.com/capstan-dev/capstan/workloads/log"
 )
@@ -29,19 +29,16 @@ const (
 	offsetsTopic, transactionsTopic = "__consumer_offsets", "__transaction_state"
 )
 
-//go:embed image
-var imageFiles embed.FS
+//go:embed pom.xml
+var pom []byte
 
 //go:embed entry.sh
 var entry []byte
 
 // Images implements targets.Images.
 func (Target) Images() []docker.Image {
-	files, err := fs.Sub(imageFiles, "image")
-	if err != nil {
-		panic("kafka: embedded image files: " + err.Error())
-	}
-	return []docker.Image{{Ref: "apache/kafka:4.1.1", Variable: "CAPSTAN_KAFKA_IMAGE", Name: "capstan-kafka", Files: files, Roots: true, Version: "4.1.1"}}
+	official := docker.Image{Ref: "apache/kafka:4.1.1", Variable: "CAPSTAN_KAFKA_IMAGE", Name: "capstan-kafka"}
+	return []docker.Image{packaged.Maven(official, pom, "4.1.1", "/opt/kafka/libs", "RUN useradd --uid=1000 appuser && install -d -o appuser -g appuser /var/lib/kafka/data")}
 }
 
 // settings are the same on all nodes. The times are shorter than Kafka's defaults, so

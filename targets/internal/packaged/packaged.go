@@ -88,7 +88,7 @@ ENV GOROOT=/go PATH=/go/bin:$PATH GOTOOLCHAIN=local
 RUN go mod edit -go=${GO#go} && go build -trimpath net/http/pprof
 
 ARG VERSION
-RUN go get %[1]s@$VERSION && go build -trimpath -ldflags='-s -w' -o /out/ %[1]s
+RUN %s
 
 FROM debian:bookworm-slim
 COPY --from=build /out/ /usr/local/bin/
@@ -98,8 +98,39 @@ var majorVersion = regexp.MustCompile(`/v\d+$`)
 
 // Go compiles a main package into /usr/local/bin.
 func Go(image cluster.Image, main, version string) cluster.Image {
-	image.Name = "capstan-go-" + strings.ToLower(path.Base(majorVersion.ReplaceAllString(main, "")))
-	image.Version, image.Module, image.Roots, image.Files = version, main, true, dockerfile(fmt.Sprintf(goModule, main))
+	image.Name, image.Module = "capstan-go-"+strings.ToLower(path.Base(majorVersion.ReplaceAllString(main, ""))), main
+	return WithGo(image, version, fmt.Sprintf("go get %[1]s@$VERSION && go build -trimpath -ldflags='-s -w' -o /out/ %[1]s", main))
+}
+
+// WithGo runs a shell command that has Go, and writes programs to /out. They end up in
+// /usr/local/bin. The lines in `more` end the Dockerfile.
+func WithGo(image cluster.Image, version, command string, more ...string) cluster.Image {
+	image.Version, image.Roots, image.Files = version, true, dockerfile(fmt.Sprintf(goModule, command)+strings.Join(more, "\n"))
+	return image
+}
+
+// The network of the machine that builds the image may have root certificates of its own.
+const maven = `FROM debian:bookworm-slim AS jars
+RUN mkdir -p /usr/share/man/man1 \
+ && apt-get update \
+ && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends maven ca-certificates
+COPY roots.pem /usr/local/share/ca-certificates/all.pem
+RUN cd /usr/local/share/ca-certificates \
+ && awk '/BEGIN CERT/ { n++ } n { print > ("root-" n ".crt") }' all.pem \
+ && update-ca-certificates
+COPY pom.xml /src/
+ARG VERSION
+RUN mvn -B -q -f /src/pom.xml -Drelease=$VERSION dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=/jars \
+ && rm -f /jars/*-osx-* /jars/*-macos-* /jars/*-windows-* /jars/*.dll /jars/*.dylib
+
+`
+
+// Maven installs Java, and copies the dependencies of a pom.xml into a folder. The version
+// is the property "release" of the pom.xml. The lines in `more` end the Dockerfile.
+func Maven(image cluster.Image, pom []byte, version, folder string, more ...string) cluster.Image {
+	files := dockerfile(maven + fmt.Sprintf(debian, "openjdk-17-jre-headless") + "COPY --from=jars /jars " + folder + "\n" + strings.Join(more, "\n"))
+	files["pom.xml"] = &fstest.MapFile{Data: pom}
+	image.Version, image.Roots, image.Files = version, true, files
 	return image
 }
 
