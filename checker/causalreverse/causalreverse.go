@@ -7,7 +7,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
@@ -36,16 +35,17 @@ type figures struct {
 
 // write is the call that wrote a value.
 type write struct {
-	value int32
 	history.Pair
+	begin, end int // positions of the events; end is -1 if the write was not acknowledged
 }
 
 type check struct {
-	d            figures
-	found        checker.Finds
-	names        *jsonvalue.Names
-	writes       map[int32]history.Pair // by value
-	acknowledged []write                // sorted by completion
+	d      figures
+	found  checker.Finds
+	names  *jsonvalue.Names
+	writes []write // by value
+	// `acknowledged` lists the acknowledged writes, sorted by completion.
+	acknowledged []int32
 }
 
 // Check judges the history.
@@ -57,8 +57,8 @@ func (causalReverse) Check(ctx context.Context, h *history.History) (checker.Res
 	if err != nil {
 		return checker.Result{}, err
 	}
-	c := check{names: jsonvalue.NewNames(), writes: map[int32]history.Pair{}}
-	if err := c.indexWrites(pairs); err != nil {
+	c := check{names: jsonvalue.NewNames()}
+	if err := c.indexWrites(h, pairs); err != nil {
 		return checker.Result{}, err
 	}
 	for _, p := range pairs {
@@ -81,7 +81,12 @@ func (causalReverse) Check(ctx context.Context, h *history.History) (checker.Res
 }
 
 // indexWrites records when each value was written.
-func (c *check) indexWrites(pairs []history.Pair) error {
+func (c *check) indexWrites(h *history.History, pairs []history.Pair) error {
+	at := make(map[*history.Event]int, len(pairs))
+	for i := range h.Events {
+		at[&h.Events[i]] = i
+	}
+	byEnd := map[int]int32{}
 	for _, p := range pairs {
 		switch p.F() {
 		case "read":
@@ -93,22 +98,31 @@ func (c *check) indexWrites(pairs []history.Pair) error {
 		if err := p.Repeats(); err != nil {
 			return err
 		}
+		// Failed writes are included, because a read may return their values.
+		if p.Outcome() != history.Fail {
+			c.d.Writes++
+		}
 		n := c.names.NumberOf(p.Invoke.Value)
-		before, again := c.writes[n]
-		switch failed := p.Outcome() == history.Fail; {
-		case !again || before.Outcome() == history.Fail:
-			c.writes[n] = p // even if it failed, because a read may return its value
-			if !failed {
-				c.d.Writes++
-			}
-		case !failed:
+		for int(n) >= len(c.writes) {
+			c.writes = append(c.writes, write{begin: -1, end: -1})
+		}
+		if before := &c.writes[n]; before.begin >= 0 && before.Outcome() != history.Fail && p.Outcome() == history.Fail {
+			continue
+		} else if before.begin >= 0 && before.Outcome() != history.Fail {
 			return fmt.Errorf("event %d writes %s a second time; causal-reverse needs unique values", p.Invoke.Index, c.names.Text(n))
 		}
+		w := write{Pair: p, begin: at[p.Invoke], end: -1}
 		if p.Outcome() == history.OK {
-			c.acknowledged = append(c.acknowledged, write{n, p})
+			w.end = at[p.Complete]
+			byEnd[w.end] = n
+		}
+		c.writes[n] = w
+	}
+	for i := range h.Events {
+		if n, ok := byEnd[i]; ok {
+			c.acknowledged = append(c.acknowledged, n)
 		}
 	}
-	slices.SortFunc(c.acknowledged, func(a, b write) int { return a.Complete.Index - b.Complete.Index })
 	return nil
 }
 
@@ -119,28 +133,33 @@ func (c *check) indexWrites(pairs []history.Pair) error {
 func (c *check) checkRead(p history.Pair) error {
 	c.d.Reads++
 	seen := map[int32]bool{}
-	var late write
+	last := int32(-1)
 	ok := jsonvalue.IsNull(p.Complete.Value) || jsonvalue.Elements(p.Complete.Value, func(v json.RawMessage) {
 		n := c.names.NumberOf(v)
 		seen[n] = true
-		if w, known := c.writes[n]; known && (late.Invoke == nil || w.Invoke.Index > late.Invoke.Index) {
-			late = write{n, w}
+		if int(n) < len(c.writes) && c.writes[n].begin >= 0 && (last < 0 || c.writes[n].begin > c.writes[last].begin) {
+			last = n
 		}
 	})
 	if !ok {
 		return fmt.Errorf("event %d is an ok read with the value %.60s, want a list of what was written", p.Complete.Index, p.Complete.Value)
 	}
-	for _, early := range c.acknowledged {
-		if late.Invoke == nil || early.Complete.Index > late.Invoke.Index {
+	if last < 0 {
+		return nil
+	}
+	late := &c.writes[last]
+	for _, n := range c.acknowledged {
+		early := &c.writes[n]
+		if early.end > late.begin {
 			break
 		}
-		if seen[early.value] {
+		if seen[n] {
 			continue
 		}
 		c.found.Add("causal-reverse", func() string {
 			return fmt.Sprintf("the read of %s that returned at %s sees %s, but not %s, which had been acknowledged to %s at %s, before the write of %s began at %s",
-				checker.DescribeProcess(p.Complete), checker.FormatTime(p.Complete.Time), c.names.Text(late.value), c.names.Text(early.value),
-				checker.DescribeProcess(early.Complete), checker.FormatTime(early.Complete.Time), c.names.Text(late.value), checker.FormatTime(late.Invoke.Time))
+				checker.DescribeProcess(p.Complete), checker.FormatTime(p.Complete.Time), c.names.Text(last), c.names.Text(n),
+				checker.DescribeProcess(early.Complete), checker.FormatTime(early.Complete.Time), c.names.Text(last), checker.FormatTime(late.Invoke.Time))
 		}, early.Invoke, early.Complete, late.Invoke, late.Complete, p.Invoke, p.Complete)
 		return nil
 	}
