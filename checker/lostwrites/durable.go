@@ -229,10 +229,10 @@ type Finding struct {
 
 const maxFound = 10 // maximum number of findings of each kind in Report.Found
 
-// Measure returns the report for a history, in O(n log n) time. For sets, the
-// time is linear in the total length of the reads. ok is false if the object is
-// not a register or a set. Measure returns the errors of history.NewTable and
-// of the context.
+// Measure returns the report for a history, in O(n (c + log n)) time if c reads
+// run at once. For sets, the time is linear in the total length of the reads. ok
+// is false if the object is not a register or a set. Measure returns the errors
+// of history.NewTable and of the context.
 func Measure(ctx context.Context, h *history.History, o Options) (r Report, ok bool, err error) {
 	object := objectOf(h)
 	if object == "" || history.CompletionOnly(h) {
