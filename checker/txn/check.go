@@ -45,20 +45,7 @@ func Check(ctx context.Context, l *txnlog.Log, inf Infer, model string) (*Outcom
 		f := &found.Found.All[i]
 		out.Anomalies = append(out.Anomalies, infer.Anomaly{Kind: f.Kind, Found: f})
 	}
-	var d *decider
-	if found.History != nil && model != "" && (!found.Ordered || !isSerial(model) || len(found.Dependencies().Open) > 0) {
-		d = &decider{ctx: ctx, log: l, history: sync.OnceValue(found.History), infer: inf, answers: map[string]decide.Answer{}}
-	}
-	// If the strongest model allows an execution, there are no cycles, so no
-	// search is needed.
-	if d == nil || model != isolation.StrictSerializable || len(out.Anomalies) > 0 || !d.allowsModel(model) {
-		out.searchCycles(ctx, l, found)
-	}
-	if d != nil {
-		out.decideModel(d, model, found)
-	} else if !slices.Contains(decidedByCycles(), model) {
-		out.Open = append(out.Open, found.Dependencies().Open...)
-	}
+	out.judgeOrder(ctx, l, inf, found, model)
 	out.judgeModels()
 	if l.CompletionOnly() {
 		out.Notes = append(out.Notes, "the history has no invocations, so real time order is unknown")
@@ -66,10 +53,31 @@ func Check(ctx context.Context, l *txnlog.Log, inf Infer, model string) (*Outcom
 	return out, nil
 }
 
+// judgeOrder searches for cycles, and for an execution if cycles do not decide the model.
+func (o *Outcome) judgeOrder(ctx context.Context, l *txnlog.Log, inf Infer, found *infer.Inference, model string) {
+	d := &decider{ctx: ctx, log: l, history: sync.OnceValue(found.History), infer: inf, answers: map[string]decide.Answer{}}
+	search := found.History != nil && model != "" && (!found.Ordered || !isSerial(model) || len(found.Dependencies().Open) > 0)
+	if search && model == isolation.StrictSerializable && len(o.Anomalies) == 0 && d.allowsModel(model) {
+		return // the strongest model allows no cycles
+	}
+	open := found.Dependencies().Open // found is large, and is not kept during the search for an execution
+	o.searchCycles(ctx, l, found)
+	switch {
+	case slices.Contains(decidedByCycles(), model):
+	case search:
+		o.decideModel(d, model, open)
+	default:
+		o.Open = append(o.Open, open...)
+	}
+}
+
 // searchCycles searches for cycles of dependencies, and adds those that it
 // finds to the outcome.
 func (o *Outcome) searchCycles(ctx context.Context, l *txnlog.Log, found *infer.Inference) {
 	d := found.Dependencies()
+	if !mayHaveCycle(l, d) {
+		return
+	}
 	realtime, barriers := realtimeEdges(l, len(l.Txns)+d.Barriers)
 	g := graph.New(len(l.Txns), d.Barriers+barriers, d.Edges, processEdges(l), realtime)
 	o.addCycles(graph.Search(g, graph.Options{Implied: isolation.Implied, Stop: pastDeadline(ctx)}), found, l)

@@ -115,13 +115,10 @@ func (d *decider) allowsModel(model string) bool {
 	return false
 }
 
-// decideModel decides whether the model allows an execution, unless the search
-// for cycles has already decided this. If there is no execution, decideModel
-// adds a proof for each of the weakest models without an execution.
-func (o *Outcome) decideModel(d *decider, model string, found *infer.Inference) {
-	if slices.Contains(decidedByCycles(), model) || found.Ordered && isSerial(model) && len(found.Dependencies().Open) == 0 {
-		return
-	}
+// decideModel decides whether the model allows an execution. If there is none,
+// decideModel adds a proof for each of the weakest models without an execution.
+// `open` says which dependencies were left out.
+func (o *Outcome) decideModel(d *decider, model string, open []string) {
 	refuted := func(model string) bool {
 		v := o.refutedModels()
 		return isolation.ImpliesAny(model, slices.Concat(v.Refuted, v.RefutedByForm))
@@ -131,7 +128,7 @@ func (o *Outcome) decideModel(d *decider, model string, found *infer.Inference) 
 	}
 	defer func() {
 		if !refuted(model) && !Complete(model) { // open questions about cycles matter only if the model is undecided
-			o.Open = append(o.Open, found.Dependencies().Open...)
+			o.Open = append(o.Open, open...)
 		}
 	}()
 	late := false

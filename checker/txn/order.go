@@ -2,6 +2,7 @@ package txn
 
 import (
 	"github.com/capstan-dev/capstan/checker/internal/txn/graph"
+	"github.com/capstan-dev/capstan/checker/internal/txn/infer"
 	"github.com/capstan-dev/capstan/checker/internal/txn/txnlog"
 )
 
@@ -76,6 +77,31 @@ func realtimeEdges(l *txnlog.Log, n int) (edges []graph.Edge, barriers int) {
 		}
 	}
 	return edges, barriers
+}
+
+// mayHaveCycle returns false if the dependencies have no cycle, even together with the
+// order of processes and of real time. It needs no edges for real time: a cycle with such
+// edges has a transaction that depends on one that was invoked after its completion.
+func mayHaveCycle(l *txnlog.Log, d infer.Dependencies) bool {
+	var sessions []graph.Edge
+	if l.CompletionOnly() { // otherwise real time includes them
+		sessions = processEdges(l)
+	}
+	g := graph.New(len(l.Txns), d.Barriers, d.Edges, sessions)
+	order, ok := graph.Order(g)
+	invoked := make([]int32, g.Vertices()) // by vertex: the last invocation of all that it depends on
+	for _, v := range order {
+		if int(v) < len(l.Txns) {
+			t := &l.Txns[v]
+			if invoked[v] = max(invoked[v], t.Invoke); t.Outcome == txnlog.OK && t.Complete < invoked[v] {
+				return true
+			}
+		}
+		for _, h := range g.Outgoing(v) {
+			invoked[h.Vertex()] = max(invoked[h.Vertex()], invoked[v])
+		}
+	}
+	return !ok
 }
 
 // completedBefore returns, for each transaction, how many other transactions

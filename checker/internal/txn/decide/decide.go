@@ -123,9 +123,17 @@ func Decide(h *History, m Model, stop func() bool) Answer {
 	var out rows
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		out = newRows(p.vertices, len(edges), func(i int) (int32, int32) { return edges[i].from, edges[i].to })
+		out = graph.NewRows(p.vertices, func(add func(int32, int32)) {
+			for _, e := range edges {
+				add(e.from, e.to)
+			}
+		})
 	})
-	in := newRows(p.vertices, len(edges), func(i int) (int32, int32) { return edges[i].to, edges[i].from })
+	in := graph.NewRows(p.vertices, func(add func(int32, int32)) {
+		for _, e := range edges {
+			add(e.to, e.from)
+		}
+	})
 	hint := p.scheduleAll(in)
 	wg.Wait()
 	o, cycle := newOrder(hint, out, in)

@@ -49,10 +49,8 @@ func newOrder(hint []int32, out, in rows) (*order, []int32) {
 	n := len(hint)
 	o := &order{
 		hint: hint, out: out, in: in, by: make([]int32, 0, n),
-		at: make([]int32, n), firstOut: make([]int32, n), firstIn: make([]int32, n), mark: make([]int32, n), from: make([]step, n),
-	}
-	for v := range n {
-		o.firstOut[v], o.firstIn[v] = nothing, nothing
+		at: make([]int32, n), mark: make([]int32, n), from: make([]step, n),
+		firstOut: slices.Repeat([]int32{nothing}, n), firstIn: slices.Repeat([]int32{nothing}, n),
 	}
 	return o, o.rebuild()
 }
@@ -82,7 +80,7 @@ func (o *order) placeVertex(root int32) (cycle []int32) {
 	const waiting = -2
 	path := append(o.ahead[:0], root)
 	defer func() { o.ahead = path }()
-	open := func(v int32) { o.mark[v], o.from[v].from, o.at[v] = o.in.start[v], o.firstIn[v], waiting }
+	open := func(v int32) { o.mark[v], o.from[v].from, o.at[v] = 0, o.firstIn[v], waiting }
 	open(root)
 	for len(path) > 0 {
 		v := path[len(path)-1]
@@ -107,9 +105,9 @@ func (o *order) placeVertex(root int32) (cycle []int32) {
 // waiting vertex, o.mark has the next permanent edge, and o.from has the next
 // removable edge.
 func (o *order) nextPredecessor(v int32) int32 {
-	if at := o.mark[v]; at < o.in.start[v+1] {
+	if rest := o.in.Row(v)[o.mark[v]:]; len(rest) > 0 {
 		o.mark[v]++
-		return o.in.all[at]
+		return rest[0]
 	}
 	if at := o.from[v].from; at != nothing {
 		o.from[v].from = o.arcs[at].in.next
@@ -178,7 +176,7 @@ func (o *order) reorder(e edge) bool {
 		if v == e.from {
 			return false
 		}
-		for _, w := range o.out.row(v) {
+		for _, w := range o.out.Row(v) {
 			o.reachForward(w, step{v, nothing}, high)
 		}
 		for a := o.firstOut[v]; a != nothing; a = o.arcs[a].out.next {
@@ -189,7 +187,7 @@ func (o *order) reorder(e edge) bool {
 	o.mark[e.from] = o.round
 	for i := 0; i < len(o.behind); i++ {
 		v := o.behind[i]
-		for _, w := range o.in.row(v) {
+		for _, w := range o.in.Row(v) {
 			o.reachBack(w, low)
 		}
 		for a := o.firstIn[v]; a != nothing; a = o.arcs[a].in.next {

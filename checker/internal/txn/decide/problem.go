@@ -6,41 +6,12 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/txn/graph"
 )
 
-// rows stores many lists of numbers in one slice. The lists are numbered from
-// 0.
-type rows struct{ start, all []int32 }
-
-func (r rows) row(i int32) []int32 { return r.all[r.start[i]:r.start[i+1]] }
-
-// newRows returns n lists. For each number from 0 to count-1, the function
-// `pair` returns a value, and the number of the list to which the value
-// belongs. If the number of the list is negative, newRows omits the value.
-func newRows(n, count int, pair func(i int) (row, value int32)) rows {
-	r := rows{start: make([]int32, n+2)}
-	total := 0
-	for i := range count {
-		if row, _ := pair(i); row >= 0 {
-			r.start[row+2]++
-			total++
-		}
-	}
-	for i := 2; i < len(r.start); i++ {
-		r.start[i] += r.start[i-1]
-	}
-	r.all = make([]int32, total)
-	for i := range count {
-		if row, value := pair(i); row >= 0 {
-			at := &r.start[row+1]
-			r.all[*at] = value
-			*at++
-		}
-	}
-	r.start = r.start[:n+1]
-	return r
-}
+type rows = graph.Rows[int32]
 
 // edge means that vertex `from` comes before vertex `to`.
 type edge struct{ from, to int32 }
+
+func (e edge) Ends() (from, to int32) { return e.from, e.to }
 
 // problem is a history together with a model. The vertices of the problem are
 // the moments when transactions begin and end, followed by the barriers. For
@@ -62,14 +33,20 @@ func newProblem(h *History, m Model) *problem {
 	if m <= Prefix {
 		p.vertices += h.Keys
 	}
-	p.versions = newRows(h.Keys, len(h.Versions), func(i int) (int32, int32) {
-		if h.Versions[i].Writer == None {
-			return -1, 0
+	eachWritten := func(f func(int32, Version)) {
+		for v, x := range h.Versions {
+			if x.Writer != None {
+				f(int32(v), x)
+			}
 		}
-		return h.Versions[i].Key, int32(i)
+	}
+	p.versions = graph.NewRows(h.Keys, func(add func(int32, int32)) { eachWritten(func(v int32, x Version) { add(x.Key, v) }) })
+	p.writes = graph.NewRows(h.Txns, func(add func(int32, int32)) { eachWritten(func(v int32, x Version) { add(x.Writer, v) }) })
+	p.readers = graph.NewRows(len(h.Versions), func(add func(int32, int32)) {
+		for _, r := range h.Reads {
+			add(r.Version, r.By)
+		}
 	})
-	p.readers = newRows(len(h.Versions), len(h.Reads), func(i int) (int32, int32) { return h.Reads[i].Version, h.Reads[i].By })
-	p.writes = newRows(h.Txns, len(h.Versions), func(i int) (int32, int32) { return h.Versions[i].Writer, int32(i) })
 	return p
 }
 
@@ -125,7 +102,11 @@ func (p *problem) txnsOf(vertices []int32) []int32 {
 
 // fixedEdges returns the edges that hold in every execution.
 func (p *problem) fixedEdges() []edge {
-	out := make([]edge, 0, len(p.Reads)+len(p.Known)+2*len(p.Versions))
+	room := len(p.Reads) + len(p.Known)
+	if p.model <= Prefix {
+		room += 2 * len(p.Versions)
+	}
+	out := make([]edge, 0, room)
 	if !p.hasSingleMoment() {
 		for t := range int32(p.Txns) {
 			out = append(out, edge{p.beginOf(t), p.endOf(t)})
@@ -146,7 +127,7 @@ func (p *problem) fixedEdges() []edge {
 		p.eachConsequence(o.First, o.Second, func(e edge) { out = append(out, e) })
 	}
 	for v := range p.Versions {
-		if p.model <= Prefix && p.Versions[v].Writer == None && len(p.readers.row(int32(v))) > 0 {
+		if p.model <= Prefix && p.Versions[v].Writer == None && len(p.readers.Row(int32(v))) > 0 {
 			out = p.addInitialReads(out, int32(v))
 		}
 	}
@@ -176,14 +157,14 @@ func (p *problem) betweenMoments(e graph.Edge) edge {
 func (p *problem) addInitialReads(out []edge, initial int32) []edge {
 	key := p.Versions[initial].Key
 	after := int32(p.vertices-p.Keys) + key
-	writers := p.versions.row(key)
+	writers := p.versions.Row(key)
 	wrote := make(map[int32]bool, len(writers))
 	for _, v := range writers {
 		wrote[p.Versions[v].Writer] = true
 		out = append(out, edge{after, p.endOf(p.Versions[v].Writer)})
 	}
 	var updates []int32
-	for _, r := range p.readers.row(initial) {
+	for _, r := range p.readers.Row(initial) {
 		if !wrote[r] {
 			out = append(out, edge{p.beginOf(r), after})
 			continue
@@ -230,7 +211,7 @@ func (p *problem) eachConsequence(a, b int32, f func(edge)) {
 	if p.model > Prefix {
 		return
 	}
-	for _, r := range p.readers.row(a) {
+	for _, r := range p.readers.Row(a) {
 		if r != second {
 			f(edge{p.beginOf(r), p.endOf(second)})
 		}
@@ -241,7 +222,7 @@ func (p *problem) eachConsequence(a, b int32, f func(edge)) {
 // writers ended, without the initial version. It sorts the stored list in
 // place, which is fast because the order of the versions rarely changes.
 func (p *problem) sortedVersions(o *order, key int32) []int32 {
-	versions := p.versions.row(key)
+	versions := p.versions.Row(key)
 	end := func(v int32) int32 { return o.at[p.endOf(p.Versions[v].Writer)] }
 	moves := 0
 	for i := 1; i < len(versions); i++ {
@@ -282,7 +263,7 @@ func (p *problem) contradictsOrder(o *order, a, b int32) bool {
 func (p *problem) isOvertaken(o *order, a, next int32) bool {
 	writer := p.Versions[next].Writer
 	end := o.at[p.endOf(writer)]
-	for _, r := range p.readers.row(a) {
+	for _, r := range p.readers.Row(a) {
 		if r != writer && o.at[p.beginOf(r)] > end {
 			return true
 		}

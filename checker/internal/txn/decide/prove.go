@@ -38,8 +38,7 @@ func Prove(h *History, m Model) []Step {
 // prover holds all edges that are known to hold, each with its Step.
 type prover struct {
 	*problem
-	edges   []labelled
-	from    [][]int32         // by vertex: the edges that leave it
+	known   graph.Reasons[labelled]
 	initial []int32           // by key: its initial version
 	ordered map[question]bool // the pairs of versions whose order is known
 }
@@ -58,7 +57,7 @@ func newProver(h *History, m Model) *prover {
 			p.initial[h.Versions[v].Key] = int32(v)
 		}
 	}
-	p.from = make([][]int32, p.vertices)
+	p.known.Vertices = p.vertices
 	if !p.hasSingleMoment() {
 		for t := range int32(h.Txns) {
 			p.addEdge(labelled{edge{p.beginOf(t), p.endOf(t)}, nil})
@@ -76,37 +75,21 @@ func newProver(h *History, m Model) *prover {
 	return p
 }
 
-func (p *prover) addEdge(l labelled) {
-	p.from[l.edge.from] = append(p.from[l.edge.from], int32(len(p.edges)))
-	p.edges = append(p.edges, l)
-}
+func (p *prover) addEdge(l labelled) { p.known.Edges = append(p.known.Edges, l) }
 
 // shortestPath returns the steps of a shortest path between two vertices.
 // shortestPath uses only edges for which `use` returns true.
 func (p *prover) shortestPath(from, to int32, use func(*labelled) bool) (steps []Step, found bool) {
-	by := make([]int32, p.vertices)
-	for v := range by {
-		by[v] = nothing
+	if from == to {
+		return nil, true
 	}
-	queue := []int32{from}
-	for i := 0; i < len(queue) && by[to] == nothing && from != to; i++ {
-		for _, n := range p.from[queue[i]] {
-			if l := &p.edges[n]; l.edge.to != from && by[l.edge.to] == nothing && use(l) {
-				by[l.edge.to] = n
-				queue = append(queue, l.edge.to)
-			}
+	path := p.known.Path(from, to, func(n, _ int32) bool { return use(&p.known.Edges[n]) })
+	for _, l := range path {
+		if l.Step != nil {
+			steps = append(steps, *l.Step)
 		}
 	}
-	if from != to && by[to] == nothing {
-		return nil, false
-	}
-	for v := to; v != from; v = p.edges[by[v]].edge.from {
-		if s := p.edges[by[v]].Step; s != nil {
-			steps = append(steps, *s)
-		}
-	}
-	slices.Reverse(steps)
-	return joinBarriers(steps), true
+	return joinBarriers(steps), path != nil
 }
 
 // joinBarriers joins the two steps before and after a barrier into one.
@@ -134,7 +117,7 @@ func (p *prover) knownCycle() []Step {
 			}
 		}
 	}
-	for _, l := range p.edges {
+	for _, l := range p.known.Edges {
 		if l.Step == nil {
 			continue
 		}
@@ -166,7 +149,7 @@ func (p *prover) consequencesOf(a, b int32, because []Step) []labelled {
 		}
 		out = append(out, labelled{edge{p.endOf(first), to}, &Step{first, second, graph.WW, a, b, because}})
 	}
-	for _, r := range p.readers.row(a) {
+	for _, r := range p.readers.Row(a) {
 		if r != second {
 			out = append(out, labelled{edge{p.beginOf(r), p.endOf(second)}, &Step{r, second, graph.RW, a, b, because}})
 		}
@@ -224,7 +207,7 @@ func countSteps(steps []Step) int {
 // openPairs returns the pairs of versions of a key whose order is still
 // unknown.
 func (p *prover) openPairs(key int32) []question {
-	versions := p.versions.row(key)
+	versions := p.versions.Row(key)
 	var out []question
 	add := func(a, b int32) {
 		// In the weak models, two readers can require opposite orders.
@@ -274,7 +257,7 @@ func (p *prover) deriveCommit(q question) (best *forced) {
 		q.a, q.b = q.b, q.a
 	}
 	writer := p.Versions[q.a].Writer
-	for _, t := range p.readers.row(q.b) {
+	for _, t := range p.readers.Row(q.b) {
 		if sees, found := p.pathSeen(t, writer); found && t != writer {
 			if f := newForced(q, append(sees, p.readStep(t, q.b))); best == nil || f.size < best.size {
 				best = f

@@ -48,7 +48,7 @@ func (s *scheduler) placeVertex(v int32) {
 	s.seen[v] = true
 	s.depth++
 	defer func() { s.depth-- }()
-	for _, u := range s.in.row(v) {
+	for _, u := range s.in.Row(v) {
 		s.placeVertex(u)
 	}
 	t := s.txnOf(v)
@@ -56,18 +56,18 @@ func (s *scheduler) placeVertex(v int32) {
 		s.by = append(s.by, v)
 		return
 	}
-	for _, w := range s.writes.row(t) {
+	for _, w := range s.writes.Row(t) {
 		s.placeEarlier(w)
 	}
-	for _, w := range s.writes.row(t) {
-		for _, r := range s.readers.row(s.current[s.Versions[w].Key]) {
+	for _, w := range s.writes.Row(t) {
+		for _, r := range s.readers.Row(s.current[s.Versions[w].Key]) {
 			if r != t {
 				s.placeVertex(s.beginOf(r))
 			}
 		}
 	}
 	s.by = append(s.by, v)
-	for _, w := range s.writes.row(t) {
+	for _, w := range s.writes.Row(t) {
 		s.current[s.Versions[w].Key] = w
 	}
 }
@@ -77,7 +77,7 @@ func (s *scheduler) placeVertex(v int32) {
 // yet, and whose writers have a lower number than the last reader of v.
 func (s *scheduler) placeEarlier(v int32) {
 	key := s.Versions[v].Key
-	versions, next := s.versions.row(key), &s.next[key]
+	versions, next := s.versions.Row(key), &s.next[key]
 	for int(*next) < len(versions) && s.seen[s.endOf(s.Versions[versions[*next]].Writer)] {
 		*next++
 	}
@@ -108,7 +108,7 @@ func (s *scheduler) seemsBefore(v, w int32) bool {
 // version.
 func (s *scheduler) lastReader(v int32) int32 {
 	last := s.Versions[v].Writer
-	for _, r := range s.readers.row(v) {
+	for _, r := range s.readers.Row(v) {
 		if !s.seen[s.beginOf(r)] {
 			last = max(last, r)
 		}

@@ -1,6 +1,11 @@
 package decide
 
-import "slices"
+import (
+	"iter"
+	"slices"
+
+	"github.com/capstan-dev/capstan/checker/internal/txn/graph"
+)
 
 // weakSearch decides the models Causal and Atomic. In these models, a
 // transaction sees some of the other transactions. If a transaction sees
@@ -18,7 +23,7 @@ type weakSearch struct {
 	*problem
 	o      *order
 	reads  rows    // by transaction: the versions that it read
-	sees   rows    // by transaction: the previous transaction of its session, and those whose versions it read
+	sees   rows    // by transaction: those whose versions it read
 	before []int32 // by transaction: the previous one in its session, or None
 	until  []int32 // by version: the position of the transaction that overwrote it
 	stop   func() bool
@@ -43,26 +48,25 @@ type derived struct {
 
 func newWeak(p *problem, o *order, stop func() bool) *weakSearch {
 	w := &weakSearch{problem: p, o: o, stop: stop}
-	w.reads = newRows(p.Txns, len(p.Reads), func(i int) (int32, int32) { return p.Reads[i].By, p.Reads[i].Version })
+	w.reads = graph.NewRows(p.Txns, func(add func(int32, int32)) {
+		for _, r := range p.Reads {
+			add(r.By, r.Version)
+		}
+	})
 	w.until = make([]int32, len(p.Versions))
 	w.version, w.reader = make([]int32, p.Keys), make([]int32, p.Keys)
-	w.before, w.seen = make([]int32, p.Txns), make([]int32, p.Txns)
-	for t := range w.before {
-		w.before[t] = None
-	}
+	w.before, w.seen = slices.Repeat([]int32{None}, p.Txns), make([]int32, p.Txns)
 	for _, e := range p.Known {
 		w.before[e.Head.Vertex()] = e.From
 	}
-	seen := append(slices.Clip(p.Reads), p.Saw...)
-	w.sees = newRows(p.Txns, len(seen)+len(p.Known), func(i int) (int32, int32) {
-		if i >= len(seen) {
-			e := p.Known[i-len(seen)]
-			return e.Head.Vertex(), e.From
+	w.sees = graph.NewRows(p.Txns, func(add func(int32, int32)) {
+		for _, reads := range [][]Read{p.Reads, p.Saw} {
+			for _, r := range reads {
+				if writer := p.Versions[r.Version].Writer; writer != None {
+					add(r.By, writer)
+				}
+			}
 		}
-		if w := p.Versions[seen[i].Version].Writer; w != None {
-			return seen[i].By, w
-		}
-		return None, 0
 	})
 	return w
 }
@@ -112,7 +116,7 @@ func (w *weakSearch) findOverwrites() {
 func (w *weakSearch) checkTxn(t int32) bool {
 	w.round++
 	first := int32(w.vertices)
-	for _, v := range w.reads.row(t) {
+	for _, v := range w.reads.Row(t) {
 		x := &w.Versions[v]
 		w.version[x.Key], w.reader[x.Key] = v, w.round
 		if until := w.until[v]; until < w.o.at[t] {
@@ -138,7 +142,7 @@ func (w *weakSearch) checkTxn(t int32) bool {
 // itself, or a transaction that t saw. visitSeen skips transactions that
 // committed before the position `first`.
 func (w *weakSearch) visitSeen(by, t, first int32) bool {
-	for _, u := range w.sees.row(by) {
+	for u := range w.seenBy(by) {
 		if w.seen[u] == w.round || w.o.at[u] < first || !w.isVisible(u, by, t) {
 			continue
 		}
@@ -154,6 +158,20 @@ func (w *weakSearch) visitSeen(by, t, first int32) bool {
 		}
 	}
 	return true
+}
+
+// seenBy returns the transactions that t saw directly.
+func (w *weakSearch) seenBy(t int32) iter.Seq[int32] {
+	return func(yield func(int32) bool) {
+		for _, u := range w.sees.Row(t) {
+			if !yield(u) {
+				return
+			}
+		}
+		if w.before[t] != None {
+			yield(w.before[t])
+		}
+	}
 }
 
 // isVisible reports whether t saw transaction u, which `by` saw directly. `by`
@@ -172,7 +190,7 @@ func (w *weakSearch) commitPosition(writer int32) int32 {
 // compareWrites compares the writes of transaction u with the reads of
 // transaction t, which saw u. It returns false if there is a contradiction.
 func (w *weakSearch) compareWrites(u, t int32) bool {
-	for _, v := range w.writes.row(u) {
+	for _, v := range w.writes.Row(u) {
 		key := w.Versions[v].Key
 		if w.reader[key] != w.round || w.version[key] == v {
 			continue
@@ -214,7 +232,7 @@ func (w *weakSearch) blameTxns(d derived) {
 		if by == d.from {
 			break
 		}
-		for _, u := range w.sees.row(by) {
+		for u := range w.seenBy(by) {
 			if _, there := seen[u]; !there && w.isVisible(u, by, d.by) {
 				seen[u] = by
 				w.todo = append(w.todo, u)

@@ -85,44 +85,32 @@ func NewEdge(from, to int32, c Class) Edge { return Edge{from, NewHead(to, c)} }
 // lead to several transactions. An edge to a barrier stands for several edges
 // of the same class: one to each of these transactions.
 type Graph struct {
-	Txns  int
-	start []int32 // by vertex: the position of its first edge in heads; the last entry is len(heads)
-	heads []Head
+	Txns int
+	out  Rows[Head]
 }
 
 // Vertices returns the number of transactions and barriers.
-func (g *Graph) Vertices() int { return len(g.start) - 1 }
+func (g *Graph) Vertices() int { return len(g.out.start) - 1 }
 
 // Outgoing returns the edges that leave a vertex.
-func (g *Graph) Outgoing(v int32) []Head { return g.heads[g.start[v]:g.start[v+1]] }
+func (g *Graph) Outgoing(v int32) []Head { return g.out.Row(v) }
 
 // New returns a graph with the given numbers of transactions and barriers.
 // `parts` contains its edges. Edges that begin at the same vertex keep their
 // order.
 func New(txns, barriers int, parts ...[]Edge) *Graph {
-	n := txns + barriers
-	g := &Graph{Txns: txns, start: make([]int32, n+2)}
-	total := 0
-	for _, edges := range parts {
-		total += len(edges)
-		for _, e := range edges {
-			g.start[e.From+2]++
+	return &Graph{txns, NewRows(txns+barriers, func(add func(int32, Head)) {
+		for _, edges := range parts {
+			for _, e := range edges {
+				add(e.From, e.Head)
+			}
 		}
-	}
-	for v := 2; v < n+2; v++ {
-		g.start[v] += g.start[v-1]
-	}
-	g.heads = make([]Head, total)
-	for _, edges := range parts {
-		for _, e := range edges {
-			at := &g.start[e.From+1]
-			g.heads[*at] = e.Head
-			*at++
-		}
-	}
-	g.start = g.start[:n+1]
-	return g
+	})}
 }
+
+// Order returns the vertices in an order that agrees with all edges. ok is false if
+// there is a cycle.
+func Order(g *Graph) (order []int32, ok bool) { return sortVertices(g.out, Head.Vertex) }
 
 // Step is one dependency of a cycle.
 type Step struct {
@@ -143,7 +131,7 @@ type Cycle struct {
 // anti-dependency (RW, not RWP). This anti-dependency comes first. If there are
 // very many such cycles, it returns only some of them.
 func (g *Graph) Singles() iter.Seq[[2]Step] {
-	return g.findPairs(NewSet(RW), NewSet(WW, WR), 16*len(g.heads), func(int32) bool { return false })
+	return g.findPairs(NewSet(RW), NewSet(WW, WR), 16*len(g.out.all), func(int32) bool { return false })
 }
 
 // findPairs returns cycles of two transactions. `begin` lists the classes that

@@ -10,39 +10,13 @@ import "slices"
 // J. Comput. 1, 1972), without recursion.
 func (g *Graph) findComponents(allow Set) (of []int32, count int32) {
 	n := int32(g.Vertices())
-	t := tarjan{g: g, allow: allow, of: slices.Repeat([]int32{none}, int(n)), low: make([]int32, n), at: slices.Clone(g.start)}
+	t := tarjan{g: g, allow: allow, of: slices.Repeat([]int32{none}, int(n)), low: make([]int32, n), at: slices.Clone(g.out.start)}
 	for v := range n {
 		if t.low[v] == 0 {
 			t.visit(v)
 		}
 	}
 	return t.of, t.count
-}
-
-// hasCycle is faster than findComponents. It removes vertices to which no edge leads, until
-// there is no such vertex (Kahn, CACM 5, 1962). Only cycles keep vertices from being removed.
-func (g *Graph) hasCycle() bool {
-	const removed = -1
-	incoming, left := make([]int32, g.Vertices()), g.Vertices()
-	for _, h := range g.heads {
-		incoming[h.Vertex()]++
-	}
-	var free []int32
-	for first := range incoming {
-		if incoming[first] == 0 {
-			free = append(free, int32(first))
-		}
-		for len(free) > 0 {
-			v := free[len(free)-1]
-			free, incoming[v], left = free[:len(free)-1], removed, left-1
-			for _, h := range g.Outgoing(v) {
-				if incoming[h.Vertex()]--; incoming[h.Vertex()] == 0 {
-					free = append(free, h.Vertex())
-				}
-			}
-		}
-	}
-	return left > 0
 }
 
 const none = -1
@@ -92,8 +66,8 @@ func (t *tarjan) visit(root int32) {
 
 // nextVertex returns the next vertex to which an edge from v leads.
 func (t *tarjan) nextVertex(v int32) (int32, bool) {
-	for i, end := t.at[v], t.g.start[v+1]; i < end; i++ {
-		h := t.g.heads[i]
+	for i, end := t.at[v], t.g.out.start[v+1]; i < end; i++ {
+		h := t.g.out.all[i]
 		if t.allow.Has(h.Class()) {
 			if w := h.Vertex(); t.low[w] != done {
 				t.at[v] = i + 1
@@ -101,7 +75,7 @@ func (t *tarjan) nextVertex(v int32) (int32, bool) {
 			}
 		}
 	}
-	t.at[v] = t.g.start[v+1]
+	t.at[v] = t.g.out.start[v+1]
 	return 0, false
 }
 
@@ -143,7 +117,7 @@ func (g *Graph) componentGraph(of []int32) (sub *Graph, names []int32) {
 		if c != none {
 			number[v] = n
 			n++
-			edges += g.start[v+1] - g.start[v]
+			edges += g.out.start[v+1] - g.out.start[v]
 			if v < g.Txns {
 				txns++
 			}
@@ -155,14 +129,14 @@ func (g *Graph) componentGraph(of []int32) (sub *Graph, names []int32) {
 			names = append(names, int32(v))
 		}
 	}
-	sub = &Graph{Txns: txns, start: make([]int32, 1, n+1), heads: make([]Head, 0, edges)}
+	sub = &Graph{txns, Rows[Head]{make([]int32, 1, n+1), make([]Head, 0, edges)}}
 	for _, v := range names {
 		for _, h := range g.Outgoing(v) {
 			if of[h.Vertex()] == of[v] {
-				sub.heads = append(sub.heads, NewHead(number[h.Vertex()], h.Class()))
+				sub.out.all = append(sub.out.all, NewHead(number[h.Vertex()], h.Class()))
 			}
 		}
-		sub.start = append(sub.start, int32(len(sub.heads)))
+		sub.out.start = append(sub.out.start, int32(len(sub.out.all)))
 	}
 	return sub, names
 }
@@ -175,21 +149,21 @@ func (g *Graph) componentGraph(of []int32) (sub *Graph, names []int32) {
 // edge before it.
 func (g *Graph) alternatingGraph(allow Set) *Graph {
 	n := int32(g.Vertices())
-	p := &Graph{start: make([]int32, 1, 2*n+1), heads: make([]Head, 0, 2*len(g.heads))}
+	p := &Graph{out: Rows[Head]{make([]int32, 1, 2*n+1), make([]Head, 0, 2*len(g.out.all))}}
 	for v := range n {
 		for last := range int32(2) {
 			for _, h := range g.Outgoing(v) {
 				switch anti := anti.Has(h.Class()); {
 				case !allow.Has(h.Class()) || anti && last == 1:
 				case h.Class() == hop:
-					p.heads = append(p.heads, NewHead(2*h.Vertex()+last, hop))
+					p.out.all = append(p.out.all, NewHead(2*h.Vertex()+last, hop))
 				case anti:
-					p.heads = append(p.heads, NewHead(2*h.Vertex()+1, h.Class()))
+					p.out.all = append(p.out.all, NewHead(2*h.Vertex()+1, h.Class()))
 				default:
-					p.heads = append(p.heads, NewHead(2*h.Vertex(), h.Class()))
+					p.out.all = append(p.out.all, NewHead(2*h.Vertex(), h.Class()))
 				}
 			}
-			p.start = append(p.start, int32(len(p.heads)))
+			p.out.start = append(p.out.start, int32(len(p.out.all)))
 		}
 	}
 	return p

@@ -130,10 +130,10 @@ type Cycles struct {
 // class. For most classes, it takes linear time to decide whether there is a
 // cycle. The exception is G-single.
 func Search(g *Graph, o Options) Cycles {
-	if !g.hasCycle() {
+	of, count := g.findComponents(^Set(0))
+	if count == 0 {
 		return Cycles{}
 	}
-	of, count := g.findComponents(^Set(0))
 	sub, names := g.componentGraph(of)
 	s := &search{o: o, implied: make([]uint32, count), specs: cycleClasses()}
 	sizes := make([]int, count)
@@ -320,7 +320,7 @@ func (s *search) searchPairs(c cycleClass, best map[int32]*walk, over []bool) {
 	if c.alternate {
 		rest &^= anti
 	}
-	for p := range s.g.findPairs(c.begin, rest, len(s.g.heads), func(v int32) bool { return over[s.component[v]] }) {
+	for p := range s.g.findPairs(c.begin, rest, len(s.g.out.all), func(v int32) bool { return over[s.component[v]] }) {
 		component := s.component[p[0].From]
 		best[component] = &walk{[]int32{s.names[p[0].From], s.names[p[0].To]}, []Class{p[0].Class, p[1].Class}}
 		over[component] = true
@@ -338,7 +338,7 @@ func (s *search) recordLonger(name string) {
 }
 
 func (s *search) hasEdge(classes Set) bool {
-	return slices.ContainsFunc(s.g.heads, func(h Head) bool { return classes.Has(h.Class()) })
+	return slices.ContainsFunc(s.g.out.all, func(h Head) bool { return classes.Has(h.Class()) })
 }
 
 func (s *search) stopped() bool {

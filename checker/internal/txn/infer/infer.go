@@ -103,6 +103,15 @@ type Found struct {
 	Why string
 }
 
+// At returns an anomaly that some micro-operations show.
+func At(l *txnlog.Log, key int32, mops []int32, values ...txnlog.Value) Found {
+	f := Found{Key: key, Mops: mops, Values: values}
+	for _, mop := range mops {
+		f.Txns = append(f.Txns, txnlog.TxnOf(l, mop))
+	}
+	return f
+}
+
 // Kept is the maximum number of anomalies of each kind that are stored. Further
 // anomalies are only counted.
 const Kept = 16

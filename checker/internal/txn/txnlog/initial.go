@@ -20,10 +20,7 @@ func (l *Log) Begin(value string) error {
 	if err != nil {
 		return err
 	}
-	initial := make([]Value, len(l.Keys)) // by key; Nil until an operation has the value
-	for i := range initial {
-		initial[i] = Nil
-	}
+	initial := slices.Repeat([]Value{Nil}, len(l.Keys)) // by key; Nil until an operation has the value
 	for i := range l.Mops {
 		m := &l.Mops[i]
 		if m.Fun != Write && m.Fun != Read || m.Value == Nil {
@@ -33,8 +30,7 @@ func (l *Log) Begin(value string) error {
 			initial[m.Key] = m.Value
 		}
 		if m.Fun == Write && m.Value == initial[m.Key] {
-			t := slices.IndexFunc(l.Txns, func(t Txn) bool { return int(t.First) <= i && i < int(t.Last) })
-			return fmt.Errorf("%s writes %s to key %s, which is the initial value: reads of it are ambiguous", l.Name(int32(t)), of[m.Key], l.Keys[m.Key])
+			return fmt.Errorf("%s writes %s to key %s, which is the initial value: reads of it are ambiguous", l.Name(TxnOf(l, int32(i))), of[m.Key], l.Keys[m.Key])
 		}
 	}
 	for i := range l.Mops {

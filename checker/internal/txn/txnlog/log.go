@@ -9,6 +9,7 @@
 package txnlog
 
 import (
+	"sort"
 	"strconv"
 	"time"
 
@@ -147,6 +148,11 @@ type Log struct {
 
 // MopsOf returns the micro-operations of a transaction.
 func (l *Log) MopsOf(t int32) []Mop { return l.Mops[l.Txns[t].First:l.Txns[t].Last] }
+
+// TxnOf returns the transaction of a micro-operation.
+func TxnOf(l *Log, mop int32) int32 {
+	return int32(sort.Search(len(l.Txns), func(t int) bool { return l.Txns[t].Last > mop }))
+}
 
 // Name returns the name of a transaction in reports: T and the index of its
 // completion. If there is no completion, the name has the index of the

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capstan-dev/capstan/checker/internal/txn/graph"
 	"github.com/capstan-dev/capstan/checker/internal/txn/infer"
 	"github.com/capstan-dev/capstan/checker/internal/txn/txnlog"
 )
@@ -22,92 +23,78 @@ const (
 	linearizable
 )
 
-// arc means that version `from` of a key came before version `to`. The versions
-// are local numbers, see versionOrderSearch. a and b are the touches (see touch)
-// that prove the order, or None.
+// arc means that version `from` of a key came before version `to`. The touches a and b
+// prove this, or are None. All are positions in the lists of versionOrder.
 type arc struct {
 	from, to int32
 	a, b     int32
 	by       source
 }
 
-// versionOrderSearch is a search for the order of versions. The search looks at
-// one key after the other. For the current key, each version has a local
-// number. The initial version has the number 0. Each goroutine has its own
-// versionOrderSearch.
-type versionOrderSearch struct {
-	*logIndex
-	options Options
-	process []int32 // by transaction: its process, numbered without gaps
-	local   []int32 // by slot: 1 + the local number of the version; goroutines share this slice, but each uses other keys
+func (a arc) Ends() (from, to int32) { return a.from, a.to }
+
+func byEnds(a, b arc) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.to, b.to)) }
+
+// versionOrder infers the order of versions, for one key after the other.
+type versionOrder struct {
+	*inference
+	local []int32 // by slot: 1 + its position in met
+	// cyclic lists the keys whose versions would have a cyclic order if an assumption
+	// were true. So the assumption is wrong, or the database violated it.
+	cyclic []infer.Found
 
 	// The following fields belong to the current key.
 	key     int32
-	touches []int32 // the touches of the key, sorted by completion
-	slots   []int32 // by local number: the slot of the version
-	latest  []seen  // by process: its last touch
-	arcs    []arc
-	sorted  []arc   // buffer for sorting
-	count   []int32 // buffer for sorting
-	front   []int32 // buffer for addLinearizable
-	begun   []int32 // the touches of the key, sorted by invocation
-	cyclic  []cyclicKey
+	touches []touch // sorted by completion
+	met     []met   // the initial version comes first
+	arcs    []arc   // sorted by their ends
 }
 
-// The type `seen` has the last touch of the current key by one process. If
-// `key` is not 1 + the current key, the process has not used this key yet.
-type seen struct{ key, touch int32 }
-
-// cyclicKey is a key whose versions would have a cyclic order if an assumption
-// were true. So the assumption is wrong, or the database violated the
-// assumption.
-type cyclicKey struct {
-	key      int32
-	versions []int32 // the slots of the versions in the cycle
-	touches  []int32 // the touches that prove the cycle
-	why      string
+// met is a version that other transactions can have met. Its writer is None if no
+// transaction left this version behind.
+type met struct {
+	slot, writer int32
+	value        txnlog.Value
 }
 
-// numberVersions gives a local number to each version of the key that a
-// transaction read or wrote.
-func (o *versionOrderSearch) numberVersions(key int32, touches []int32) {
-	o.key, o.touches, o.slots, o.arcs = key, touches, o.slots[:0], o.arcs[:0]
-	o.addSlot(o.index.keys[key].base)
-	for _, i := range touches {
-		x := &o.logIndex.touches[i]
-		if x.read != infer.None {
-			o.addSlot(x.read)
-		}
-		if x.write != infer.None {
-			o.addSlot(x.write)
-		}
-	}
+func (w *inference) newVersionOrder() *versionOrder {
+	return &versionOrder{inference: w, local: make([]int32, len(w.versions))}
 }
 
-func (o *versionOrderSearch) addSlot(slot int32) {
+// numberOf returns the position in o.met of the version that a micro-operation read or wrote.
+func (o *versionOrder) numberOf(mop int32) int32 {
+	slot := o.slots[mop]
 	if o.local[slot] == 0 {
-		o.slots = append(o.slots, slot)
-		o.local[slot] = int32(len(o.slots))
+		o.met = append(o.met, met{slot, infer.None, o.log.Mops[mop].Value})
+		o.local[slot] = int32(len(o.met))
+	}
+	return o.local[slot] - 1
+}
+
+// selectKey makes a key the current one. No key may be selected twice.
+func (o *versionOrder) selectKey(key int32) {
+	o.key, o.touches, o.arcs = key, o.touches[:0], o.arcs[:0]
+	o.met, o.local[key] = append(o.met[:0], met{key, infer.None, txnlog.Nil}), 1
+	for _, i := range o.byKey().Row(key) {
+		x := o.inference.touches[i]
+		o.touches = append(o.touches, x)
+		if o.numberOf(x.firstMop()); x.write != infer.None {
+			v := o.numberOf(x.write)
+			o.met[v].writer = x.txn
+		}
 	}
 }
 
-// resetNumbers removes the local numbers of the current key.
-func (o *versionOrderSearch) resetNumbers() {
-	for _, s := range o.slots {
-		o.local[s] = 0
-	}
-}
-
-// inferOrder finds the order of the versions. Each assumption in the options
+// inferOrder finds the order of a key's versions. Each assumption in the options
 // adds arcs to this order. If these arcs lead to a cycle, inferOrder records
 // the cycle and removes them again. If several assumptions give an order for
 // the same two versions, inferOrder keeps only the first arc.
-func (o *versionOrderSearch) inferOrder() {
-	if !o.options.assumesOrder() {
+func (o *versionOrder) inferOrder(key int32) {
+	if o.selectKey(key); !o.options.assumesOrder() {
 		return
 	}
-	for n := range o.slots[1:] {
-		o.arcs = append(o.arcs, arc{0, int32(n + 1), infer.None, infer.None, initial})
+	for n := range o.met[1:] {
+		o.addArc(arc{0, int32(n + 1), infer.None, infer.None, initial})
 	}
 	for _, s := range []struct {
 		by   source
@@ -119,118 +106,104 @@ func (o *versionOrderSearch) inferOrder() {
 		{sequential, o.options.Sequential, o.addSequential},
 		{linearizable, o.options.Linearizable, o.addLinearizable},
 	} {
-		if !s.used {
-			continue
-		}
 		before := len(o.arcs)
-		s.add()
+		if s.used {
+			s.add()
+		}
 		if len(o.arcs) == before {
 			continue
 		}
 		o.sortArcs()
-		if cycle := findCycle(len(o.slots), o.arcs); cycle != nil {
+		g := graph.Reasons[arc]{Vertices: len(o.met), Edges: o.arcs}
+		if _, cycle := g.Order(); cycle != nil {
 			o.cyclic = append(o.cyclic, o.describeCycle(cycle))
 			o.arcs = slices.DeleteFunc(o.arcs, func(a arc) bool { return a.by == s.by })
 		}
 	}
 }
 
-// describeCycle returns a cycle of versions, with the reasons for it.
-func (o *versionOrderSearch) describeCycle(cycle []int32) cyclicKey {
-	c := cyclicKey{key: o.key}
-	var why []string
-	for i, v := range cycle {
-		c.versions = append(c.versions, o.slots[v])
-		a, _ := o.findArc(v, cycle[(i+1)%len(cycle)])
-		for _, x := range []int32{a.a, a.b} {
-			if x != infer.None && !slices.Contains(c.touches, x) {
-				c.touches = append(c.touches, x)
-			}
+// sortArcs sorts the arcs by their ends. Of several arcs with the same ends, it keeps
+// the first.
+func (o *versionOrder) sortArcs() {
+	from := graph.NewRows(len(o.met), func(add func(int32, arc)) {
+		for _, a := range o.arcs {
+			add(a.from, a)
 		}
-		why = append(why, o.describeArc(a))
+	})
+	o.arcs = o.arcs[:0]
+	for v := range int32(len(o.met)) {
+		slices.SortStableFunc(from.Row(v), func(a, b arc) int { return int(a.to - b.to) })
+		for _, a := range from.Row(v) {
+			o.addArc(a)
+		}
 	}
-	c.why = strings.Join(why, "; ")
-	return c
 }
 
-// findArc returns the arc between two versions, and whether there is one.
-func (o *versionOrderSearch) findArc(from, to int32) (arc, bool) {
-	at, ok := slices.BinarySearchFunc(o.arcs, arc{from: from, to: to}, byEnds)
-	if !ok {
-		return arc{}, false
+// describeCycle returns the anomaly for a cycle of versions. The anomaly has the
+// transactions that prove the cycle, and the writers of the versions.
+func (o *versionOrder) describeCycle(cycle []arc) infer.Found {
+	first := slices.Index(cycle, slices.MinFunc(cycle, byEnds))
+	cycle = slices.Concat(cycle[first:], cycle[:first])
+	f := infer.Found{Key: o.key}
+	add := func(txn, mop int32) {
+		if txn != infer.None && !slices.Contains(f.Txns, txn) {
+			f.Txns, f.Mops = append(f.Txns, txn), append(f.Mops, mop)
+		}
 	}
-	return o.arcs[at], true
+	var why []string
+	for _, a := range cycle {
+		if why = append(why, o.describeArc(a)); a.a != infer.None {
+			add(o.touches[a.a].txn, o.touches[a.a].firstMop())
+			add(o.touches[a.b].txn, o.touches[a.b].firstMop())
+		}
+	}
+	for _, a := range cycle {
+		v := o.versions[o.met[a.from].slot]
+		f.Values = append(f.Values, o.met[a.from].value)
+		add(v.writer, v.mop)
+	}
+	f.Why = strings.Join(why, "; ")
+	return f
 }
 
-func byEnds(a, b arc) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.to, b.to)) }
-
-// sortArcs sorts the arcs by `from`, and then by `to`. If several arcs have the
-// same versions `from` and `to`, it keeps only the first of these arcs.
-func (o *versionOrderSearch) sortArcs() {
-	o.sortBy(func(a *arc) int32 { return a.to })
-	o.sortBy(func(a *arc) int32 { return a.from })
-	o.arcs = slices.CompactFunc(o.arcs, func(a, b arc) bool { return a.from == b.from && a.to == b.to })
+func (o *versionOrder) addArc(a arc) {
+	if n := len(o.arcs); a.from != a.to && (n == 0 || o.arcs[n-1].from != a.from || o.arcs[n-1].to != a.to) {
+		o.arcs = append(o.arcs, a)
+	}
 }
 
-// sortBy sorts the arcs by the version that `end` returns, and keeps the order
-// of arcs with the same version.
-func (o *versionOrderSearch) sortBy(end func(*arc) int32) {
-	o.count = resized(o.count, len(o.slots)+1)
-	clear(o.count)
-	for i := range o.arcs {
-		o.count[end(&o.arcs[i])+1]++
-	}
-	for v := 1; v < len(o.count); v++ {
-		o.count[v] += o.count[v-1]
-	}
-	if cap(o.sorted) < len(o.arcs) {
-		o.sorted = make([]arc, len(o.arcs), 2*len(o.arcs))
-	}
-	o.sorted = o.sorted[:len(o.arcs)]
-	for i := range o.arcs {
-		at := &o.count[end(&o.arcs[i])]
-		o.sorted[*at] = o.arcs[i]
-		*at++
-	}
-	o.arcs, o.sorted = o.sorted, o.arcs
+// addAfter records that touch b began with the version with which touch a ended, or
+// with a later one.
+func (o *versionOrder) addAfter(a, b int32, by source) {
+	o.addArc(arc{o.numberOf(o.touches[a].lastMop()), o.numberOf(o.touches[b].firstMop()), a, b, by})
 }
 
-// addArc records that the version in slot u came before the version in slot v.
-// The touches a and b prove this order.
-func (o *versionOrderSearch) addArc(u, v, a, b int32, by source) {
-	x := arc{o.local[u] - 1, o.local[v] - 1, a, b, by}
-	if n := len(o.arcs); u == v || n > 0 && o.arcs[n-1].from == x.from && o.arcs[n-1].to == x.to {
-		return
-	}
-	o.arcs = append(o.arcs, x)
-}
+func (o *versionOrder) txnOf(touch int32) *txnlog.Txn { return &o.log.Txns[o.touches[touch].txn] }
 
 // addGiven adds the order that the database reported.
-func (o *versionOrderSearch) addGiven() {
-	at := map[string]int32{}
-	for _, s := range o.slots {
-		at[o.log.FormatValue(o.versions[s].value)] = s
+func (o *versionOrder) addGiven() {
+	number := map[string]int32{}
+	for n, v := range o.met {
+		number[o.log.FormatValue(v.value)] = int32(n)
 	}
 	before := int32(infer.None)
 	for _, v := range o.options.Orders[o.log.Keys[o.key]] {
-		s, ok := at[v]
+		n, ok := number[v]
 		if !ok {
 			continue
 		}
 		if before != infer.None {
-			o.addArc(before, s, infer.None, infer.None, given)
+			o.addArc(arc{before, n, infer.None, infer.None, given})
 		}
-		before = s
+		before = n
 	}
 }
 
 // addWritesAfterReads adds the order of two versions if a transaction read the
 // first one and then wrote the second one.
-func (o *versionOrderSearch) addWritesAfterReads() {
-	for _, i := range o.touches {
-		if x := &o.logIndex.touches[i]; x.read != infer.None && x.write != infer.None {
-			o.addArc(x.read, x.write, i, i, follows)
-		}
+func (o *versionOrder) addWritesAfterReads() {
+	for i, x := range o.touches {
+		o.addArc(arc{o.numberOf(x.firstMop()), o.numberOf(x.lastMop()), int32(i), int32(i), follows})
 	}
 }
 
@@ -238,17 +211,15 @@ func (o *versionOrderSearch) addWritesAfterReads() {
 // versions of a key. addSequential skips transactions of unknown outcome,
 // because they may take effect at any time, even after their process has
 // continued.
-func (o *versionOrderSearch) addSequential() {
-	for _, i := range o.touches {
-		x := &o.logIndex.touches[i]
-		if o.log.Txns[x.txn].Outcome != txnlog.OK {
-			continue
+func (o *versionOrder) addSequential() {
+	latest := map[int32]int32{} // by process: its last touch
+	for i := range int32(len(o.touches)) {
+		if x := o.txnOf(i); x.Outcome == txnlog.OK {
+			if before, ok := latest[x.Process]; ok {
+				o.addAfter(before, i, sequential)
+			}
+			latest[x.Process] = i
 		}
-		s := &o.latest[o.process[x.txn]]
-		if s.key == o.key+1 {
-			o.addArc(o.logIndex.touches[s.touch].lastVersion(), x.firstVersion(), s.touch, i, sequential)
-		}
-		*s = seen{o.key + 1, i}
 	}
 }
 
@@ -260,49 +231,31 @@ func (o *versionOrderSearch) addSequential() {
 // transaction completes, addLinearizable removes from `front` all transactions
 // that had completed before its invocation. The order of the removed
 // transactions follows from the order of the remaining ones.
-func (o *versionOrderSearch) addLinearizable() {
-	txns, touches := o.log.Txns, o.logIndex.touches
-	o.begun = o.begun[:0]
-	for _, i := range o.touches {
-		if txns[touches[i].txn].Invoke != txnlog.Never {
-			o.begun = append(o.begun, i)
-		}
+func (o *versionOrder) addLinearizable() {
+	begun := make([]int32, len(o.touches))
+	for i := range begun {
+		begun[i] = int32(i)
 	}
-	slices.SortFunc(o.begun, func(a, b int32) int { return cmp.Compare(txns[touches[a].txn].Invoke, txns[touches[b].txn].Invoke) })
-	front := o.front[:0] // in order of completion
-	defer func() { o.front = front }()
-	next := 0
-	for _, i := range o.begun {
-		began := txns[touches[i].txn].Invoke
-		for ; next < len(o.touches) && txns[touches[o.touches[next]].txn].Complete < began; next++ {
-			done := &txns[touches[o.touches[next]].txn]
-			if done.Complete == txnlog.Never {
-				break
-			}
-			if done.Outcome == txnlog.OK {
-				front = append(o.withoutOlder(front, done), o.touches[next])
+	slices.SortFunc(begun, func(a, b int32) int { return cmp.Compare(o.txnOf(a).Invoke, o.txnOf(b).Invoke) })
+	front, next := make([]int32, 0, len(begun)), int32(0)
+	for _, i := range begun {
+		for ; int(next) < len(begun) && o.txnOf(next).Complete != txnlog.Never && o.txnOf(next).Complete < o.txnOf(i).Invoke; next++ {
+			if done := o.txnOf(next); done.Outcome == txnlog.OK {
+				for len(front) > 0 && o.txnOf(front[0]).Complete < done.Invoke {
+					front = front[1:]
+				}
+				front = append(front, next)
 			}
 		}
-		first := touches[i].firstVersion()
 		for _, f := range front {
-			o.addArc(touches[f].lastVersion(), first, f, i, linearizable)
+			o.addAfter(f, i, linearizable)
 		}
 	}
-}
-
-// withoutOlder removes from `front` the transactions that had completed before
-// `done` was invoked.
-func (o *versionOrderSearch) withoutOlder(front []int32, done *txnlog.Txn) []int32 {
-	n := 0
-	for n < len(front) && done.Invoke != txnlog.Never && o.log.Txns[o.logIndex.touches[front[n]].txn].Complete < done.Invoke {
-		n++
-	}
-	return slices.Delete(front, 0, n)
 }
 
 // describeArc explains why one version of an arc came before the other.
-func (o *versionOrderSearch) describeArc(a arc) string {
-	name := func(touch int32) string { return o.log.Name(o.logIndex.touches[touch].txn) }
+func (o *versionOrder) describeArc(a arc) string {
+	name := func(touch int32) string { return o.log.Name(o.touches[touch].txn) }
 	from, to := o.versionText(a.from), o.versionText(a.to)
 	switch a.by {
 	case given:
@@ -317,8 +270,8 @@ func (o *versionOrderSearch) describeArc(a arc) string {
 	return "initial-state: nil comes first"
 }
 
-func (o *versionOrderSearch) versionText(version int32) string {
-	if v := o.versions[o.slots[version]].value; v != txnlog.Nil {
+func (o *versionOrder) versionText(version int32) string {
+	if v := o.met[version].value; v != txnlog.Nil {
 		return o.log.FormatValue(v)
 	}
 	return "nil"

@@ -12,6 +12,7 @@ package wr
 import (
 	"fmt"
 	"slices"
+	"sort"
 	"sync"
 
 	"github.com/capstan-dev/capstan/checker/internal/txn/graph"
@@ -58,6 +59,7 @@ func Infer(l *txnlog.Log, o Options) (*infer.Inference, error) {
 	}
 	t.findAnomalies()
 	w := &inference{logIndex: t, options: o}
+	w.byKey = sync.OnceValue(w.groupByKey)
 	dependencies := sync.OnceValue(w.dependencies)
 	if o.assumesOrder() { // this adds an anomaly if an assumption is wrong
 		dependencies()
@@ -65,137 +67,52 @@ func Infer(l *txnlog.Log, o Options) (*infer.Inference, error) {
 	return &infer.Inference{Found: t.found, Dependencies: dependencies, Evidence: w.findEvidence, History: w.decideInput}, nil
 }
 
-func (w *inference) dependencies() infer.Dependencies {
-	w.keys, w.local = w.byKey(), make([]int32, len(w.versions))
-	if w.options.Sequential {
-		w.process = processes(w.log)
-	}
-	edges, cyclic, open := w.inferEdges()
-	for _, r := range w.inner {
-		if x, writer := &w.touches[r.touch], w.versions[r.slot].writer; writer != infer.None && writer != x.txn {
-			edges = append(edges, graph.NewEdge(writer, x.txn, graph.WR))
-		}
-	}
-	for _, c := range cyclic {
-		w.found.Add(isolation.CyclicVersions, func() infer.Found { return w.cyclicVersions(c) })
-	}
-	out := infer.Dependencies{Edges: edges}
-	if open > 0 {
-		out.Open = []string{fmt.Sprintf("%d of the anti-dependencies on the initial versions of keys were not looked at: too many transactions read nil of keys that were written often", open)}
-	}
-	return out
-}
-
 // inference finds the dependencies between the transactions of a log.
 type inference struct {
 	*logIndex
 	options Options
-	// The method dependencies sets the following fields.
-	keys    groups
-	process []int32
-	local   []int32
+	byKey   func() *graph.Rows[int32] // the touches of each key, sorted by completion
 }
 
-// The type `groups` lists the touches of each key, sorted by completion. A
-// touch describes how a transaction used a key, see touch.
-type groups struct{ start, touches []int32 }
-
-func (g groups) touchesOf(key int32) []int32 { return g.touches[g.start[key]:g.start[key+1]] }
-
-func (t *logIndex) byKey() groups {
-	g := groups{start: make([]int32, len(t.log.Keys)+2), touches: make([]int32, len(t.touches))}
-	for i := range t.touches {
-		g.start[t.touches[i].key+2]++
-	}
-	for k := 2; k < len(g.start); k++ {
-		g.start[k] += g.start[k-1]
-	}
-	for i := range t.touches {
-		at := &g.start[t.touches[i].key+1]
-		g.touches[*at] = int32(i)
-		*at++
-	}
-	return g
-}
-
-// processes returns the process of each transaction. The processes are numbered
-// from 0 without gaps.
-func processes(l *txnlog.Log) []int32 {
-	out := make([]int32, len(l.Txns))
-	number := map[int32]int32{}
-	for i := range l.Txns {
-		p := l.Txns[i].Process
-		n, ok := number[p]
-		if !ok {
-			n = int32(len(number))
-			number[p] = n
+func (w *inference) groupByKey() *graph.Rows[int32] {
+	return new(graph.NewRows(len(w.log.Keys), func(add func(int32, int32)) {
+		for i, x := range w.touches {
+			add(w.keyOf(x), int32(i))
 		}
-		out[i] = n
+	}))
+}
+
+func (w *inference) dependencies() infer.Dependencies {
+	e := &edgeBuilder{versionOrder: w.newVersionOrder(), edges: make([]graph.Edge, 0, len(w.touches))}
+	for key := range int32(len(w.log.Keys)) {
+		e.keyEdges(key)
+	}
+	for _, r := range w.inner {
+		e.addEdge(w.versionOf(r.mop).writer, r.txn, graph.WR)
+	}
+	for _, f := range e.cyclic {
+		w.found.Add(isolation.CyclicVersions, func() infer.Found { return f })
+	}
+	out := infer.Dependencies{Edges: e.edges}
+	if e.open > 0 {
+		out.Open = []string{fmt.Sprintf("%d of the anti-dependencies on the initial versions of keys were not looked at: too many transactions read nil of keys that were written often", e.open)}
 	}
 	return out
 }
 
-func (w *inference) newOrderSearch() *versionOrderSearch {
-	return &versionOrderSearch{logIndex: w.logIndex, options: w.options, process: w.process, local: w.local, latest: make([]seen, len(w.process))}
-}
-
-// inferEdges infers the dependencies of all keys, in two goroutines. The result
-// does not depend on how the goroutines share the work.
-func (w *inference) inferEdges() (edges []graph.Edge, cyc []cyclicKey, open int) {
-	type part struct {
-		edges  []graph.Edge
-		cyclic []cyclicKey
-		open   int
+func (w *inference) touchesOf(txn int32) []touch {
+	first := func(txn int32) int {
+		return sort.Search(len(w.touches), func(i int) bool { return w.touches[i].txn >= txn })
 	}
-	half, _ := slices.BinarySearch(w.keys.start[1:len(w.log.Keys)+1], int32(len(w.touches)/2))
-	half = min(half, len(w.log.Keys))
-	work := func(from, to int) (p part) {
-		e := &edgeBuilder{versionOrderSearch: w.newOrderSearch()}
-		e.edges = make([]graph.Edge, 0, len(w.touches)-int(w.keys.start[from])) // the first part later gets the others
-		for k := from; k < to; k++ {
-			e.keyEdges(int32(k), w.keys.touchesOf(int32(k)))
-		}
-		return part{e.edges, e.cyclic, e.open}
-	}
-	second := make(chan part, 1)
-	go func() { second <- work(half, len(w.log.Keys)) }()
-	a := work(0, half)
-	b := <-second
-	return append(a.edges, b.edges...), append(a.cyclic, b.cyclic...), a.open + b.open
-}
-
-// cyclicVersions returns the anomaly for a key whose versions are in a cyclic
-// order. The anomaly has the transactions that prove the cycle, and the writers
-// of the versions.
-func (w *inference) cyclicVersions(c cyclicKey) infer.Found {
-	f := infer.Found{Key: c.key, Why: c.why}
-	add := func(txn, mop int32) {
-		if txn != infer.None && !slices.Contains(f.Txns, txn) {
-			f.Txns, f.Mops = append(f.Txns, txn), append(f.Mops, mop)
-		}
-	}
-	for _, i := range c.touches {
-		x := &w.touches[i]
-		if x.read != infer.None {
-			add(x.txn, x.readMop)
-		}
-		add(x.txn, x.writeMop)
-	}
-	for _, s := range c.versions {
-		v := &w.versions[s]
-		f.Values = append(f.Values, v.value)
-		add(v.writer, v.mop)
-	}
-	return f
+	return w.touches[first(txn):first(txn+1)]
 }
 
 // findEvidence returns the reason for a dependency.
 func (w *inference) findEvidence(from, to int32, c graph.Class) infer.Evidence {
-	for i := w.begin[from]; i < w.begin[from+1]; i++ {
-		a := &w.touches[i]
-		for j := w.begin[to]; j < w.begin[to+1]; j++ {
-			b := &w.touches[j]
-			if a.key != b.key {
+	others := w.touchesOf(to)
+	for _, a := range w.touchesOf(from) {
+		for _, b := range others {
+			if w.keyOf(a) != w.keyOf(b) {
 				continue
 			}
 			if e, ok := w.touchEvidence(a, b, c); ok {
@@ -204,50 +121,37 @@ func (w *inference) findEvidence(from, to int32, c graph.Class) infer.Evidence {
 		}
 	}
 	for _, r := range w.inner {
-		if x, v := &w.touches[r.touch], &w.versions[r.slot]; c == graph.WR && x.txn == to && v.writer == from {
-			return infer.Evidence{Key: x.key, FromMop: v.mop, ToMop: r.mop, Value: v.value, Next: txnlog.Nil}
+		if m, v := w.log.Mops[r.mop], w.versionOf(r.mop); c == graph.WR && r.txn == to && v.writer == from {
+			return infer.Evidence{Key: m.Key, FromMop: v.mop, ToMop: r.mop, Value: m.Value, Next: txnlog.Nil}
 		}
 	}
 	return infer.NoEvidence()
 }
 
 // touchEvidence returns the reason why b depends on a, and whether it does.
-func (w *inference) touchEvidence(a, b *touch, c graph.Class) (infer.Evidence, bool) {
-	e := infer.Evidence{Key: a.key, FromMop: a.writeMop, ToMop: b.writeMop, Next: txnlog.Nil}
-	u := a.write
+func (w *inference) touchEvidence(a, b touch, c graph.Class) (e infer.Evidence, ok bool) {
+	e = infer.Evidence{Key: w.keyOf(a), FromMop: a.write, ToMop: b.write, Next: txnlog.Nil}
 	switch c {
 	case graph.WR:
-		e.ToMop = b.readMop
-		if u == infer.None || u != b.read {
-			return e, false
-		}
-		e.Value = w.versions[u].value
-		return e, true
+		e.ToMop = b.read
 	case graph.RW:
-		u, e.FromMop = a.read, a.readMop
+		e.FromMop = a.read
 	}
-	if u == infer.None || b.write == infer.None || u == b.write {
+	if e.FromMop == infer.None || e.ToMop == infer.None {
 		return e, false
 	}
-	e.Value, e.Next = w.versions[u].value, w.versions[b.write].value
-	if u == w.index.keys[a.key].base {
+	e.Value = w.log.Mops[e.FromMop].Value
+	if same := w.slots[e.FromMop] == w.slots[e.ToMop]; same || c == graph.WR {
+		return e, same && c == graph.WR
+	}
+	if e.Next = w.log.Mops[e.ToMop].Value; e.Value == txnlog.Nil {
 		return e, true
 	}
-	var ok bool
-	e.Why, ok = w.explainOrder(a.key, u, b.write)
-	return e, ok
-}
-
-// explainOrder explains why one version came before another. explainOrder
-// infers the order of the key again, because the arcs were not stored.
-func (w *inference) explainOrder(key, u, v int32) (string, bool) {
-	o := w.newOrderSearch()
-	o.local = make([]int32, len(w.versions))
-	o.numberVersions(key, w.keys.touchesOf(key))
-	o.inferOrder()
-	a, ok := o.findArc(o.local[u]-1, o.local[v]-1)
-	if !ok {
-		return "", false
+	o := w.newVersionOrder() // the arcs were not stored
+	o.inferOrder(e.Key)
+	at, ok := slices.BinarySearchFunc(o.arcs, arc{from: o.numberOf(e.FromMop), to: o.numberOf(e.ToMop)}, byEnds)
+	if ok {
+		e.Why = o.describeArc(o.arcs[at])
 	}
-	return o.describeArc(a), true
+	return e, ok
 }
