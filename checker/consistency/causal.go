@@ -1,6 +1,7 @@
 package consistency
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,69 +12,33 @@ import (
 // operation. An operation knows a write if the write comes before it in the
 // causal order.
 type causality struct {
-	t     *trace
 	g     *graph
 	order []int32
 	clocks
 	causal *tally
-	// cyclic is a cycle in the causal order, or nil. If there is a cycle, the
-	// clocks are not computed.
-	cyclic []edge
-	// `cf` lists the edges for the bad pattern CyclicCF: if a read knew one
-	// write, but returned the value of another write, the known write must come
-	// first. `cf` is filled in only if `collect` is true.
-	collect bool
-	cf      []edge
 }
 
-// readEdges appends an edge from each write to each read of its value.
-// readEdges includes only reads for which `use` returns true.
-func (t *trace) readEdges(edges []edge, use func(i int32) bool) []edge {
-	for i := range int32(len(t.ops)) {
-		if t.isRead(i) && t.writerOf[i] >= 0 && use(i) {
-			edges = append(edges, edge{t.writerOf[i], i, -1, readFrom})
-		}
-	}
-	return edges
-}
-
-// judgeCausal looks for the bad patterns of the model causal.
-func judgeCausal(ctx context.Context, t *trace, matrix []int32) (*causality, error) {
-	c := &causality{t: t, causal: newTally(Causal), clocks: clocks{t: t, k: len(t.chains), at: matrix}}
-	c.g = &graph{t: t, edges: t.readEdges(t.programEdges(len(t.ops)), func(int32) bool { return true })}
-	c.g.buildIndex()
-	var ok bool
-	if c.order, ok = c.g.topologicalOrder(nil); !ok {
-		c.cyclic = c.g.shortCycle(c.order)
-		accused := latestOp(c.cyclic)
-		c.causal.add(t, accused, len(c.cyclic), func() violation { return c.g.cycleViolation(Causal, c.cyclic, accused) })
+// judgeCausal looks for the bad patterns of the model causal. If the causal order has a
+// cycle, the result has no order and no clocks.
+func judgeCausal(ctx context.Context, clocks clocks) (*causality, error) {
+	t := clocks.t
+	c := &causality{causal: newTally(Causal), clocks: clocks, g: t.newGraph(t.isRead)}
+	var cycle []edge
+	if c.order, cycle = c.g.Order(); cycle != nil {
+		v := c.g.cycleViolation(Causal, cycle)
+		c.causal.add(t, v.accused, 0, func() violation { return v })
 		return c, nil
-	}
-	if !slices.ContainsFunc(c.g.edges, func(e edge) bool { return e.from > e.to }) {
-		for i := range c.order {
-			c.order[i] = int32(i)
-		}
 	}
 	if err := c.g.fillClocks(ctx, &c.clocks, c.order); err != nil {
 		return nil, err
 	}
-	c.g.given, c.g.past = len(c.g.edges), &c.clocks
-	return c, c.checkReads(ctx)
+	c.g.given, c.g.past = int32(len(c.g.Edges)), &c.clocks
+	return c, c.eachKnownWrite(ctx, c.checkKnownWrite)
 }
 
-// latestOp returns the operation that was called last among the operations of a
-// cycle.
-func latestOp(cycle []edge) int32 {
-	latest := int32(0)
-	for _, e := range cycle {
-		latest = max(latest, e.to)
-	}
-	return latest
-}
-
-// checkReads compares the result of each read with the writes that the read
-// knew.
-func (c *causality) checkReads(ctx context.Context) error {
+// eachKnownWrite calls f for each read, with the last write of each chain to its key
+// that the read knew.
+func (c *causality) eachKnownWrite(ctx context.Context, f func(r, other int32)) error {
 	t := c.t
 	w := newWriteCursor(t)
 	for _, chain := range t.chains {
@@ -85,30 +50,20 @@ func (c *causality) checkReads(ctx context.Context) error {
 			if !t.isRead(r) || t.writerOf[r] == thinAir {
 				continue
 			}
-			w.eachLatest(r, c.clockOf(r), func(other int32) { c.checkKnownWrite(r, other) })
+			w.eachLatest(r, c.clockOf(r), func(other int32) { f(r, other) })
 		}
 	}
 	return nil
 }
 
 // checkKnownWrite checks whether read r returned an older value than that of
-// the write `other`, although r knew this write. If r knew several writes of
-// one chain to its key, `other` is the latest.
+// the write `other`, although r knew this write.
 func (c *causality) checkKnownWrite(r, other int32) {
-	t := c.t
-	found := t.writerOf[r]
-	switch {
-	case c.collect:
-		if other != found && !c.comesBefore(other, found) {
-			c.cf = append(c.cf, edge{other, found, r, known})
-		}
-	case found == initial:
-		c.causal.add(t, r, c.g.smallestWitness(2), func() violation {
-			return c.overwriteViolation(r, other)
-		})
-	case other == found:
-	case c.comesBefore(found, other):
-		c.causal.add(t, r, c.g.smallestWitness(3), func() violation { return c.overwriteViolation(r, other) })
+	explain := func() violation { return c.overwriteViolation(r, other) }
+	if found := c.t.writerOf[r]; found == initial {
+		c.causal.add(c.t, r, c.g.smallestWitness(2), explain)
+	} else if c.comesBefore(found, other) {
+		c.causal.add(c.t, r, c.g.smallestWitness(3), explain)
 	}
 }
 
@@ -116,12 +71,12 @@ func (c *causality) checkKnownWrite(r, other int32) {
 // knew the write `other`, and `other` knew the write whose value r returned.
 func (c *causality) overwriteViolation(r, other int32) violation {
 	found := c.t.writerOf[r]
-	second := c.g.findPath(pathQuery{from: other, to: r})
+	second := c.g.findPath(other, r, anyEdge)
 	ops := opsOnPath(second)
 	if found == initial {
 		return newViolation(Causal, r, ops, "{%d} returned the initial value, although its process had already seen {%d}: %s", r, other, describePath(second))
 	}
-	first := c.g.findPath(pathQuery{from: found, to: other})
+	first := c.g.findPath(found, other, anyEdge)
 	return newViolation(Causal, r, append(ops, opsOnPath(first)...),
 		"{%d} returned the value of {%d}, although its process had already seen {%d}, which came later. The first write comes before the second: %s. The second was already seen: %s",
 		r, found, other, describePath(first), describePath(second))
@@ -166,14 +121,11 @@ func describePath(path []edge) string {
 
 // cycleViolation returns the violation that a cycle proves. The text of the
 // violation explains each inferred edge of the cycle.
-func (g *graph) cycleViolation(model string, cycle []edge, accused int32) violation {
-	at := 0
-	for i := range cycle { // begin with the operation that was called first
-		if cycle[i].from < cycle[at].from {
-			at = i
-		}
-	}
-	cycle = slices.Concat(cycle[at:], cycle[:at])
+func (g *graph) cycleViolation(model string, cycle []edge) violation {
+	byCall := func(a, b edge) int { return int(a.from - b.from) }
+	cycle = joinProgramOrder(cycle)
+	first, accused := slices.Index(cycle, slices.MinFunc(cycle, byCall)), slices.MaxFunc(cycle, byCall).from
+	cycle = slices.Concat(cycle[first:], cycle[:first])
 	ops := opsOnPath(cycle)
 	told := map[edge]bool{}
 	var grounds []string // explanations of inferred edges
@@ -199,38 +151,43 @@ func (g *graph) cycleViolation(model string, cycle []edge, accused int32) violat
 // proveEdge returns the path that proves an inferred edge. The path uses only
 // edges that were added before this edge.
 func (g *graph) proveEdge(e edge) []edge {
-	if e.kind < known || e.kind == follows || e.via < 0 {
+	if e.kind < known || e.via < 0 {
 		return nil
 	}
 	from, to := e.from, e.via
 	if e.kind == missed {
 		from, to = e.via, e.to
 	}
-	below := int32(slices.Index(g.edges, e))
-	if g.given > 0 {
-		below = min(below, int32(g.given))
-	}
-	return g.findPath(pathQuery{from: from, to: to, below: below})
+	below := cmp.Or(g.given, int32(slices.Index(g.Edges, e)))
+	return g.findPath(from, to, func(n int32) bool { return n < below })
 }
 
 // refuteConvergence returns a witness against causal-convergence, or nil if there
 // is none. The reads show which of some concurrent writes came first, and this
 // contradicts the causal order.
 func (c *causality) refuteConvergence(ctx context.Context) (*violation, error) {
-	c.collect = true
-	if err := c.checkReads(ctx); err != nil {
+	g := c.t.newGraph(c.t.isRead)
+	g.given, g.past = c.g.given, c.g.past
+	err := c.eachKnownWrite(ctx, func(r, other int32) { g.Edges = c.inferOlder(g.Edges, r, other) })
+	if err != nil {
 		return nil, err
 	}
-	g := &graph{t: c.t, edges: append(slices.Clone(c.g.edges), c.cf...), given: len(c.g.edges), past: c.g.past}
-	c.cf = nil
-	g.buildIndex()
-	order, ok := g.topologicalOrder(nil)
-	if ok {
-		return nil, nil
+	if _, cycle := g.Order(); cycle != nil {
+		return new(g.cycleViolation(CausalConvergence, cycle)), nil
 	}
-	cycle := g.shortCycle(order)
-	v := g.cycleViolation(CausalConvergence, cycle, latestOp(cycle))
-	return &v, nil
+	return nil, nil
+}
+
+// inferOlder adds the edge that follows if read r knew the write `other`: this write
+// is older than the value that r returned.
+func (c *clocks) inferOlder(edges []edge, r, other int32) []edge {
+	switch found := c.t.writerOf[r]; {
+	case found == initial:
+		return append(edges, edge{r, other, -1, missed})
+	case other != found && !c.comesBefore(other, found):
+		return append(edges, edge{other, found, r, known})
+	}
+	return edges
 }
 
 // writeCursor finds the writes that the reads of a chain know. writeCursor

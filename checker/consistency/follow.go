@@ -1,6 +1,9 @@
 package consistency
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // follower decides writes-follow-reads. The package comment explains pieces and
 // visible writes. Within a piece, two kinds of writes are visible: those that
@@ -188,13 +191,7 @@ func (f *follower) visibleSuccessor(key, w, piece int32) int32 {
 }
 
 func (f *follower) hadRead(other, w int32) bool {
-	t := f.c.t
-	for _, r := range f.first[w] {
-		if r == other || t.pos[r] < f.c.clockOf(other)[t.chain[r]] {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(f.first[w], func(r int32) bool { return r == other || f.c.comesBefore(r, other) })
 }
 
 // visibilityPath returns a path that shows why a write was visible to r within
@@ -226,7 +223,8 @@ func (f *follower) readPath(other, w int32) []edge {
 	if !f.hadRead(other, w) {
 		return nil
 	}
-	return f.c.g.findPath(pathQuery{from: w, to: other, reads: true})
+	g := f.c.g
+	return g.findPath(w, other, func(n int32) bool { return g.Edges[n].from != w || g.Edges[n].kind == readFrom })
 }
 
 // staleReadViolation describes a read r that returned an old value, although
@@ -234,14 +232,12 @@ func (f *follower) readPath(other, w int32) []edge {
 func (f *follower) staleReadViolation(r, newerWrite, piece int32) violation {
 	w := f.c.t.writerOf[r]
 	second := f.visibilityPath(newerWrite, r, piece)
-	v := newViolation(WritesFollowReads, r, append(opsOnPath(second), r, w), "")
-	v.template = describePath(second) + ", which still returned the initial value"
-	if w >= 0 {
-		first := f.readPath(newerWrite, w)
-		v = newViolation(WritesFollowReads, r, append(append(opsOnPath(first), opsOnPath(second)...), r, w), "")
-		v.template = describePath(first) + "; " + describePath(second) + ", which returned the older value"
+	ops := append(opsOnPath(second), r, w)
+	if w < 0 {
+		return newViolation(WritesFollowReads, r, ops, "%s, which still returned the initial value", describePath(second))
 	}
-	return v
+	first := f.readPath(newerWrite, w)
+	return newViolation(WritesFollowReads, r, append(ops, opsOnPath(first)...), "%s; %s, which returned the older value", describePath(first), describePath(second))
 }
 
 // reappearedViolation describes a read r that returned the value of a write
@@ -251,7 +247,6 @@ func (f *follower) reappearedViolation(r, before, piece int32) violation {
 	t := f.c.t
 	w := t.writerOf[r]
 	way := f.visibilityPath(w, before, piece)
-	v := newViolation(WritesFollowReads, r, append(opsOnPath(way), r, before, t.writerOf[before], w), "")
-	v.template = describePath(way) + ", which returned another value; its later {." + formatInt(r) + "} returned the value that was visible before"
-	return v
+	return newViolation(WritesFollowReads, r, append(opsOnPath(way), r, before, t.writerOf[before], w),
+		"%s, which returned another value; its later {.%d} returned the value that was visible before", describePath(way), r)
 }

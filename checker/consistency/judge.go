@@ -30,7 +30,7 @@ func (t *trace) asTransactions(keys int, m decide.Model) *decide.History {
 	}
 	for i := range n {
 		if p := t.prev[i]; p >= 0 {
-			h.Known = append(h.Known, txngraph.Edge{From: p, Head: txngraph.NewHead(i, txngraph.Process)})
+			h.Known = append(h.Known, txngraph.NewEdge(p, i, txngraph.Process))
 		}
 		switch w := t.writerOf[i]; {
 		case t.ops[i].Crashed && m != decide.Serial:
@@ -119,7 +119,8 @@ func (c *classifier) sequentialBriefly() (core []int32) {
 // it. core is the result of sequentialBriefly. A cycle of inferred edges is the
 // best witness, because each of its steps has a reason.
 func (c *classifier) sequentialThoroughly(core []int32) {
-	if bad := c.sharedView().refuteSequential(c.ctx); bad != nil {
+	g := c.t.newGraph(c.t.sawValue)
+	if bad, _ := c.sharedView().refute(c.ctx, Sequential, g, c.t.chains...); bad != nil { // at a limit, the judge goes on
 		c.markRefuted(*bad, 1)
 		return
 	}
@@ -182,10 +183,7 @@ func (t *trace) selfContained(core []int32) []int32 {
 // sequential. The order must contain each operation once and agree with program
 // order, and each read must return the latest write.
 func (t *trace) verifyOrder(order []int32, keys int) error {
-	now := make([]int32, keys)
-	for k := range now {
-		now[k] = initial
-	}
+	now := slices.Repeat([]int32{initial}, keys)
 	done := make([]bool, len(t.ops))
 	for at, i := range order {
 		o := &t.ops[i]

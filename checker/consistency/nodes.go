@@ -26,10 +26,7 @@ const valuesPerKey = 16
 // comes before operation b if a returned before b was called.
 func (in *Input) judgeNodes(t *trace) []Node {
 	nodes := make([]Node, len(in.nodes))
-	states := make([]nodeState, len(in.nodes)*len(in.keys))
-	for i := range states {
-		states[i].last = -1
-	}
+	states := slices.Repeat([]nodeState{{last: -1}}, len(in.nodes)*len(in.keys))
 	at := func(o *Op) *nodeState { return &states[int(o.Node)*len(in.keys)+int(o.Key)] }
 	var flight []int32 // operations that had not returned when the current one was called
 	first := int64(Never)
@@ -52,7 +49,7 @@ func (in *Input) judgeNodes(t *trace) []Node {
 		if o.Crashed {
 			continue
 		}
-		if t.writerOf[i] >= initial && t.writerOf[i] != noRead {
+		if t.sawValue(int32(i)) {
 			at(o).checkRead(t, int32(i), n)
 		}
 		flight = append(flight, int32(i))
@@ -92,8 +89,8 @@ func (s *nodeState) findServed(w int32) *served {
 
 func (s *nodeState) recordOp(t *trace, i int32) {
 	o := &t.ops[i]
-	if w := t.writerOf[i]; w >= initial && w != noRead {
-		s.remember(w, o)
+	if t.sawValue(i) {
+		s.remember(t.writerOf[i], o)
 	}
 	if t.writer(i) && (s.last < 0 || t.ops[s.last].Call < o.Call) {
 		s.last = i

@@ -107,7 +107,6 @@ type classifier struct {
 	found  map[string]violation
 	count  map[string]int
 	tally  []*tally
-	matrix []int32
 	shared *viewSearch
 }
 
@@ -213,22 +212,14 @@ func (c *classifier) recordDecision(model string, bad *violation, err error) {
 	}
 }
 
-// clockMatrix returns the memory for the vector clocks of all operations.
-// clockMatrix returns nil if this memory would exceed the limit.
-func (c *classifier) clockMatrix() []int32 {
-	size := int64(len(c.t.ops)) * int64(len(c.t.chains))
-	limit := cmp.Or(c.o.Memory, defaultMemory)
-	if c.matrix == nil && size*4 <= limit {
-		c.matrix = make([]int32, size)
-	}
-	return c.matrix
-}
-
-// sharedView returns the viewSearch that all models use. The viewSearch
-// overwrites the clocks of the causal order with its own clocks.
+// sharedView returns the viewSearch that all models use. It has no clocks if they would
+// exceed the memory limit, and otherwise overwrites those of the causal order.
 func (c *classifier) sharedView() *viewSearch {
 	if c.shared == nil {
-		c.shared = &viewSearch{t: c.t, cursor: newWriteCursor(c.t), c: clocks{t: c.t, k: len(c.t.chains), at: c.clockMatrix()}}
+		c.shared = &viewSearch{t: c.t, cursor: newWriteCursor(c.t), c: clocks{t: c.t, k: len(c.t.chains)}}
+		if size := int64(len(c.t.ops)) * int64(len(c.t.chains)); 4*size <= cmp.Or(c.o.Memory, defaultMemory) {
+			c.shared.c.at = make([]int32, size)
+		}
 	}
 	return c.shared
 }
@@ -262,21 +253,21 @@ func (c *classifier) causalFamily(s *sessions) {
 // and finds the best witness if it refuted causal-convergence. order is nil, or the
 // order of the judge.
 func (c *classifier) judgeByClocks(s *sessions, order []int32, undecided func(...string) bool) {
-	matrix := c.clockMatrix()
-	if matrix == nil && len(c.t.ops) > 0 {
+	clocks := c.sharedView().c
+	if clocks.at == nil {
 		for _, m := range []string{Causal, CausalMemory, WritesFollowReads} {
 			c.why[m] = errMemory.Error()
 		}
 		return
 	}
-	k, err := judgeCausal(c.ctx, c.t, matrix)
+	k, err := judgeCausal(c.ctx, clocks)
 	switch {
 	case err != nil:
 		for _, m := range []string{Causal, CausalConvergence, CausalMemory, WritesFollowReads} {
 			c.recordDecision(m, nil, err)
 		}
 		return
-	case k.cyclic != nil:
+	case k.order == nil:
 		c.addTally(k.causal)
 		v := k.causal.best
 		v.model = WritesFollowReads
@@ -376,7 +367,7 @@ func (in *Input) countSessions(c *classifier) []Sessions {
 			l := c.tally[at]
 			s.Violations = l.count
 			for p, n := range l.byProc {
-				s.Processes[formatInt(p)] = n
+				s.Processes[fmt.Sprint(p)] = n
 			}
 			for n, count := range l.byNode {
 				if name := in.nodes[n]; name != "" {

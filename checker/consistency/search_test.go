@@ -5,28 +5,49 @@ import (
 	"testing"
 )
 
+// pathQuery asks for a path with edges before the position `below`. If `reads` is true, its
+// first step must be a read.
+type pathQuery struct {
+	from, to, below int32
+	reads           bool
+}
+
+func (q pathQuery) uses(g *graph, n int32) bool {
+	return n < q.below && (!q.reads || g.Edges[n].from != q.from || g.Edges[n].kind == readFrom)
+}
+
 // TestPath checks that findPath finds a path with the fewest steps, with and
 // without clocks. For comparison, it tries all paths in the causal order of
 // random histories.
 func TestPath(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 8))
-	found := 0
-	for range 2000 {
+	found, cycles := 0, 0
+	for range 4000 {
 		ops, init := randomOps(r)
 		tr, err := newTrace(ops, init)
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := judgeCausal(t.Context(), tr, make([]int32, len(tr.ops)*len(tr.chains)))
+		c, err := judgeCausal(t.Context(), clocks{tr, len(tr.chains), make([]int32, len(tr.ops)*len(tr.chains))})
 		if err != nil || len(tr.ops) == 0 {
 			continue
 		}
 		a, b := int32(r.IntN(len(tr.ops))), int32(r.IntN(len(tr.ops)))
-		for _, q := range []pathQuery{{from: a, to: b}, {from: a, to: b, reads: true}, {from: a, to: b, limit: 3}, {from: a, to: b, below: int32(r.IntN(len(c.g.edges) + 1))}} {
+		all := int32(len(c.g.Edges))
+		if c.order == nil {
+			cycles++
+			_, cycle := c.g.Order()
+			for i := range int32(len(tr.ops)) {
+				if n := leastSteps(c.g, pathQuery{i, i, all, false}); n > 0 && n < len(joinProgramOrder(cycle)) {
+					t.Fatalf("%v, but there is a cycle of %d steps\n%s", cycle, n, show(ops))
+				}
+			}
+		}
+		for _, q := range []pathQuery{{a, b, all, false}, {a, b, all, true}, {a, b, r.Int32N(all + 1), false}} {
 			want := leastSteps(c.g, q)
-			plain := &graph{t: tr, edges: c.g.edges, first: c.g.first, next: c.g.next}
+			plain := tr.newGraph(tr.isRead)
 			for _, g := range []*graph{c.g, plain} {
-				way := g.findPath(q)
+				way := g.findPath(q.from, q.to, func(n int32) bool { return q.uses(g, n) })
 				if len(way) != want {
 					t.Fatalf("%+v: %d steps, want %d: %v\n%s", q, len(way), want, way, show(ops))
 				}
@@ -41,8 +62,8 @@ func TestPath(t *testing.T) {
 			}
 		}
 	}
-	if found < 100 {
-		t.Errorf("only %d ways of several steps", found)
+	if found < 100 || cycles < 3 {
+		t.Errorf("only %d ways of several steps, and %d cycles", found, cycles)
 	}
 }
 
@@ -50,11 +71,11 @@ func TestPath(t *testing.T) {
 // none. It tries all paths.
 func leastSteps(g *graph, q pathQuery) int {
 	best := 0
-	on := make([]bool, len(g.t.ops))
+	on := make([]bool, g.Vertices)
 	var walk func(i int32, way []edge)
 	walk = func(i int32, way []edge) {
 		if len(way) > 0 && i == q.to {
-			if n := len(joinProgramOrder(append([]edge(nil), way...))); (best == 0 || n < best) && (q.limit == 0 || n < q.limit) {
+			if n := len(joinProgramOrder(way)); best == 0 || n < best {
 				best = n
 			}
 			return
@@ -63,8 +84,8 @@ func leastSteps(g *graph, q pathQuery) int {
 			return
 		}
 		on[i] = true
-		for _, e := range g.outEdges(i) {
-			if d := g.edges[e]; (q.below == 0 || e < q.below) && (len(way) > 0 || !q.reads || d.kind == readFrom) {
+		for n, d := range g.Edges {
+			if d.from == i && q.uses(g, int32(n)) {
 				walk(d.to, append(way, d))
 			}
 		}

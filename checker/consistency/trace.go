@@ -2,6 +2,7 @@ package consistency
 
 import (
 	"fmt"
+	txngraph "github.com/capstan-dev/capstan/checker/internal/txn/graph"
 	"slices"
 )
 
@@ -53,11 +54,9 @@ type trace struct {
 	// take effect late.
 	chain, pos []int32
 	chains     [][]int32
-	// `process` gives the process of each chain. `branch` is -1 for most
-	// chains. But if a chain is a crashed write after which its process
-	// continued, `branch` gives the operation that the process ran before this
-	// write.
-	process, branch []int32
+	// `branch` is -1 for most chains. But if a chain is a crashed write after which
+	// its process continued, it is the operation that the process ran before this write.
+	branch []int32
 
 	// `writes` lists the operations that write. `reads` lists the operations
 	// that read the value of a write.
@@ -92,6 +91,10 @@ func (t *trace) writer(i int32) bool { return t.ops[i].Set != None }
 // this value.
 func (t *trace) isRead(i int32) bool { return t.writerOf[i] != noRead && !t.ops[i].Crashed }
 
+// sawValue reports whether it is known which value an operation found. It is also
+// true for crashed compare-and-sets that took effect.
+func (t *trace) sawValue(i int32) bool { return t.writerOf[i] >= 0 || t.writerOf[i] == initial }
+
 // newTrace indexes the operations, which must be sorted by Call. init[k] is the
 // initial value of key k. newTrace removes crashed operations whose effect
 // nobody saw. So the same operation may have different numbers in the trace and
@@ -116,7 +119,7 @@ func newTrace(ops []Op, init []int32) (*trace, error) {
 		}
 	}
 	t.buildChains()
-	t.writes = t.groupByKey(len(init), func(i int32) bool { return t.writer(i) })
+	t.writes = t.groupByKey(len(init), t.writer)
 	t.reads = t.groupByKey(len(init), func(i int32) bool { return t.isRead(i) && t.writerOf[i] >= 0 })
 	return t, nil
 }
@@ -251,22 +254,23 @@ func (t *trace) buildChains() {
 func (t *trace) startChain(i, branch int32) {
 	t.chain[i], t.pos[i] = int32(len(t.chains)), 0
 	t.chains = append(t.chains, []int32{i})
-	t.process, t.branch = append(t.process, t.ops[i].Process), append(t.branch, branch)
+	t.branch = append(t.branch, branch)
 }
 
 // groupByKey returns the lists of the operations for which `use` returns true.
 func (t *trace) groupByKey(keys int, use func(int32) bool) keyLists {
-	byKey := make([][]int32, keys)
-	for c := range t.chains {
-		for _, i := range t.chains[c] {
-			if use(i) {
-				byKey[t.ops[i].Key] = append(byKey[t.ops[i].Key], i)
+	byKey := txngraph.NewRows(keys, func(add func(int32, int32)) {
+		for _, chain := range t.chains {
+			for _, i := range chain {
+				if use(i) {
+					add(t.ops[i].Key, i)
+				}
 			}
 		}
-	}
+	})
 	l := keyLists{first: make([]int32, keys+1)}
-	for k, all := range byKey {
-		for len(all) > 0 {
+	for k := range int32(keys) {
+		for all := byKey.Row(k); len(all) > 0; {
 			n := 1
 			for n < len(all) && t.chain[all[n]] == t.chain[all[0]] {
 				n++

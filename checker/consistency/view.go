@@ -3,7 +3,9 @@ package consistency
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"sort"
 )
 
 var (
@@ -18,111 +20,75 @@ const maxEdges = 24
 // viewSearch decides whether there is an order of the operations that explains
 // the reads of some processes.
 type viewSearch struct {
-	t *trace
-	c clocks // memory for the clocks of the search
-	// `anti` is true only for the model sequential. The order must then also
-	// contain the reads: each read comes before the write that replaced its
-	// value.
-	anti   bool
+	t      *trace
+	c      clocks // memory for the clocks of the search
 	cursor *writeCursor
 	work   int64 // number of clock entries that were merged so far
 }
 
-// maxWork is the maximum number of clock entries that addForcedEdges may merge
+// maxWork is the maximum number of clock entries that refute may merge
 // for one history.
 const maxWork = 1 << 32
 
-// mustExplain reports whether the order must explain what operation r returned.
-func (v *viewSearch) mustExplain(r int32) bool {
-	t := v.t
-	return t.writerOf[r] >= initial && t.writerOf[r] != noRead && (v.anti || !t.ops[r].Crashed)
-}
-
-// addForcedEdges finds out which operations must come before others, so that
-// the given chains can have read what they read. It returns a graph with all
-// these edges, and a cycle if the graph has one.
-func (v *viewSearch) addForcedEdges(ctx context.Context, edges []edge, chains [][]int32) (g *graph, cycle []edge, err error) {
-	g = &graph{t: v.t, edges: edges}
+// refute finds out which operations must come before others, so that the given chains
+// can have read what they read, and adds these edges to g. It returns a violation if
+// there is a cycle. For the model sequential, the order must also contain the reads, and
+// explain what crashed operations found.
+func (v *viewSearch) refute(ctx context.Context, model string, g *graph, chains ...[]int32) (*violation, error) {
+	if v.c.at == nil {
+		return nil, errMemory
+	}
 	for {
-		g.buildIndex()
-		order, ok := g.topologicalOrder(nil)
-		if !ok {
-			return g, g.shortCycle(order), nil
+		order, cycle := g.Order()
+		if cycle != nil {
+			return new(g.cycleViolation(model, cycle)), nil
 		}
-		if v.work += int64(len(g.edges)) * int64(v.c.k); v.work > maxWork {
-			return g, nil, errWork
+		if v.work += int64(len(g.Edges)) * int64(v.c.k); v.work > maxWork {
+			return nil, errWork
 		}
 		if err := g.fillClocks(ctx, &v.c, order); err != nil {
-			return g, nil, err
+			return nil, err
 		}
-		before := len(g.edges)
+		before := len(g.Edges)
 		for _, chain := range chains {
 			v.cursor.restart()
 			for n, r := range chain {
 				if n&255 == 0 && ctx.Err() != nil {
-					return g, nil, ctx.Err()
+					return nil, ctx.Err()
 				}
-				if v.mustExplain(r) {
-					g.edges = v.inferEdges(g.edges, r)
+				if !v.t.sawValue(r) || model != Sequential && v.t.ops[r].Crashed {
+					continue
+				}
+				v.cursor.eachLatest(r, v.c.clockOf(r), func(other int32) { g.Edges = v.c.inferOlder(g.Edges, r, other) })
+				if model == Sequential {
+					g.Edges = v.inferMissed(g.Edges, r)
 				}
 			}
 		}
-		if len(g.edges) == before {
-			return g, nil, nil
+		if len(g.Edges) == before {
+			return nil, nil
 		}
-		if len(g.edges) > maxEdges*len(v.t.ops)+1<<16 {
-			return g, nil, errEdges
+		if len(g.Edges) > maxEdges*len(v.t.ops)+1<<16 {
+			return nil, errEdges
 		}
 	}
 }
 
-// inferEdges adds the edges that follow from the answer to operation r.
-func (v *viewSearch) inferEdges(edges []edge, r int32) []edge {
+// inferMissed adds edges from read r to the writes that replaced its value.
+func (v *viewSearch) inferMissed(edges []edge, r int32) []edge {
 	t := v.t
 	found := t.writerOf[r]
-	v.cursor.eachLatest(r, v.c.clockOf(r), func(other int32) {
-		switch {
-		case found == initial:
-			edges = append(edges, edge{r, other, -1, missed})
-		case other != found && !v.c.comesBefore(other, found):
-			edges = append(edges, edge{other, found, r, known})
-		}
-	})
-	if !v.anti {
-		return edges
-	}
 	from, to := t.writes.rangeOf(t.ops[r].Key)
-	for l := from; l < to; l++ {
-		if w := v.firstAfter(t.writes.ops[l], found, r); w >= 0 && !v.c.comesBefore(r, w) {
-			edges = append(edges, edge{r, w, found, missed})
+	for _, writes := range t.writes.ops[from:to] { // of one chain
+		writes = writes[sort.Search(len(writes), func(i int) bool { return found == initial || v.c.comesBefore(found, writes[i]) }):]
+		if len(writes) > 0 && writes[0] == r {
+			writes = writes[1:]
+		}
+		if len(writes) > 0 && !v.c.comesBefore(r, writes[0]) {
+			edges = append(edges, edge{r, writes[0], found, missed})
 		}
 	}
 	return edges
-}
-
-// firstAfter returns the first write in a list that comes after the write
-// `source`, but skips r. firstAfter returns -1 if there is no such write. All
-// writes in the list belong to one chain.
-func (v *viewSearch) firstAfter(writes []int32, source, r int32) int32 {
-	at := 0
-	if source >= 0 {
-		at, _ = slices.BinarySearchFunc(writes, true, func(w int32, _ bool) int {
-			if w != source && v.c.comesBefore(source, w) {
-				return 0
-			}
-			return -1
-		})
-	}
-	if at < len(writes) && writes[at] == r {
-		at++
-	}
-	if at == len(writes) {
-		return -1
-	}
-	if source < 0 && v.c.comesBefore(r, writes[at]) {
-		return -1
-	}
-	return writes[at]
 }
 
 // greedyView tries to find an order that explains the reads of one chain. When
@@ -139,11 +105,7 @@ type greedyView struct {
 }
 
 func newGreedyView(t *trace, keys int, rank []int32) *greedyView {
-	g := &greedyView{t: t, now: make([]int32, keys), placed: make([]int32, len(t.chains)), rank: rank}
-	for k := range g.now {
-		g.now[k] = initial
-	}
-	return g
+	return &greedyView{t: t, now: slices.Repeat([]int32{initial}, keys), placed: make([]int32, len(t.chains)), rank: rank}
 }
 
 // explainsReads reports whether the order explains all reads of a chain. For a
@@ -236,11 +198,8 @@ func judgePRAM(ctx context.Context, t *trace, keys int, v *viewSearch) (*violati
 		if chain == nil || g.explainsReads(chain, nil) {
 			continue
 		}
-		if v.c.at == nil {
-			return nil, errMemory
-		}
-		edges := t.readEdges(t.programEdges(len(chain)), func(i int32) bool { return t.chain[i] == int32(c) })
-		if bad, err := v.refuteProcess(ctx, PRAM, edges, chain); bad != nil || err != nil {
+		own := t.newGraph(func(r int32) bool { return t.isRead(r) && t.chain[r] == int32(c) })
+		if bad, err := v.refuteProcess(ctx, PRAM, own, chain); bad != nil || err != nil {
 			return bad, err
 		}
 	}
@@ -268,7 +227,7 @@ func judgeMemory(ctx context.Context, c *causality, order []int32, keys int, v *
 		}
 	}
 	for _, i := range hard { // refuteProcess overwrites the clocks of c
-		if bad, err := v.refuteProcess(ctx, CausalMemory, slices.Clone(c.g.edges), t.chains[i]); bad != nil || err != nil {
+		if bad, err := v.refuteProcess(ctx, CausalMemory, t.newGraph(t.isRead), t.chains[i]); bad != nil || err != nil {
 			return bad, err
 		}
 	}
@@ -277,35 +236,10 @@ func judgeMemory(ctx context.Context, c *causality, order []int32, keys int, v *
 
 // refuteProcess returns a violation if it can prove that no order of the
 // operations explains what a process read.
-func (v *viewSearch) refuteProcess(ctx context.Context, model string, edges []edge, chain []int32) (*violation, error) {
-	g, cycle, err := v.addForcedEdges(ctx, edges, [][]int32{chain})
-	if err != nil || cycle == nil {
-		return nil, err
+func (v *viewSearch) refuteProcess(ctx context.Context, model string, g *graph, chain []int32) (*violation, error) {
+	bad, err := v.refute(ctx, model, g, chain)
+	if bad != nil {
+		bad.template = fmt.Sprintf("as process %d sees it: %s", v.t.ops[chain[0]].Process, bad.template)
 	}
-	bad := g.cycleViolation(model, cycle, latestOp(cycle))
-	bad.template = "as process " + formatInt(v.t.ops[chain[0]].Process) + " sees it: " + bad.template
-	return &bad, nil
-}
-
-// refuteSequential returns a violation if the edges that all reads force have a
-// cycle. If it returns nil, the history may still violate the model.
-func (v *viewSearch) refuteSequential(ctx context.Context) *violation {
-	t := v.t
-	if v.c.at == nil {
-		return nil
-	}
-	edges := t.programEdges(len(t.ops))
-	for i, w := range t.writerOf {
-		if w >= 0 {
-			edges = append(edges, edge{w, int32(i), -1, readFrom})
-		}
-	}
-	v.anti = true
-	g, cycle, _ := v.addForcedEdges(ctx, edges, t.chains) // at a limit, there is no cycle
-	v.anti = false
-	if cycle == nil {
-		return nil
-	}
-	bad := g.cycleViolation(Sequential, cycle, latestOp(cycle))
-	return &bad
+	return bad, err
 }

@@ -1,7 +1,6 @@
 package consistency
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 )
@@ -46,7 +45,7 @@ func (l *tally) add(t *trace, accused int32, size int, make func() violation) {
 	l.byNode[t.ops[accused].Node]++
 	if l.count == 1 || size < len(l.best.ops) {
 		v := make()
-		if l.count == 1 || cmp.Compare(len(v.ops), len(l.best.ops)) < 0 {
+		if l.count == 1 || len(v.ops) < len(l.best.ops) {
 			l.best = v
 		}
 	}
@@ -98,8 +97,6 @@ func (l *lastReads) add(t *trace, piece, r int32) {
 		l.pieceOf[w], l.first[w] = piece, r
 	}
 }
-
-func formatInt(i int32) string { return fmt.Sprint(i) }
 
 // withObservers returns the operations and, for each crashed write among them,
 // an operation that saw its value.

@@ -94,5 +94,5 @@ func renumberPlaceholder(p string, ops []int32) string {
 	if !ok {
 		return p
 	}
-	return strings.Replace(p, strconv.Itoa(n), formatInt(ops[n]), 1)
+	return strings.Replace(p, strconv.Itoa(n), fmt.Sprint(ops[n]), 1)
 }
