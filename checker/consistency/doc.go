@@ -108,9 +108,10 @@
 //
 // # Which results are exact
 //
-// The judge of transactions decides sequential and causal-convergence: each operation
-// is a transaction of one step. The other models allow each read or process its own
-// order, which transactions do not. Most models are always decided, in O(n k) time
+// The judge of transactions decides sequential, causal-convergence and causal: each
+// operation is a transaction of one step. Vector clocks then count the violations and
+// find the smallest witness. The other models give each process one order for all its
+// reads, which transactions do not. Most models are always decided, in O(n k) time
 // for n operations and k processes. There are two exceptions:
 //
 //   - sequential is always decided if there is only one key. For several keys,

@@ -14,7 +14,8 @@ import (
 var errSearch = errors.New("neither an order nor a contradiction was found within the step limit")
 
 // asTransactions returns each operation as a transaction of one step. The model
-// sequential is then decide.Serial, and causal-convergence is decide.Causal.
+// sequential is then decide.Serial, causal-convergence is decide.Causal, and causal is
+// decide.WeakCausal.
 func (t *trace) asTransactions(keys int, m decide.Model) *decide.History {
 	n := int32(len(t.ops))
 	h := &decide.History{Txns: int(n), Keys: keys, Known: make([]txngraph.Edge, 0, n)}

@@ -58,6 +58,9 @@ func TestTooLittleMemoryIsUnknown(t *testing.T) {
 				t.Fatalf("%s, seed %d: %v without memory, but %v", model, seed, got, right)
 			}
 		}
+		if model == consistency.Causal && undecided > 0 {
+			t.Errorf("the judge needs no clocks for causal, but %d of 200 are undecided", undecided)
+		}
 		t.Logf("%s: %d of 200 undecided", model, undecided)
 	}
 }

@@ -22,7 +22,7 @@ func TestSearchOfAllOrders(t *testing.T) {
 			continue
 		}
 		b := newBrute(ops, init)
-		for model, m := range map[string]decide.Model{Sequential: decide.Serial, CausalConvergence: decide.Causal} {
+		for model, m := range map[string]decide.Model{Sequential: decide.Serial, CausalConvergence: decide.Causal, Causal: decide.WeakCausal} {
 			_, core, err := c.t.ask(t.Context(), c.t.asTransactions(len(init), m), m, thorough)
 			if want := b.allows(model); err != nil || (core == nil) != want {
 				t.Fatalf("%s: found %v, %v; brute force allows it: %t\n%s", model, core, err, want, show(c.t.ops))

@@ -230,18 +230,26 @@ func (c *classifier) causalFamily(s *sessions) {
 	undecided := func(models ...string) bool {
 		return slices.ContainsFunc(models, func(m string) bool { return c.states[m] == open })
 	}
-	var order, core []int32
-	var err error
-	if undecided(CausalConvergence) {
-		if order, core, err = c.t.ask(c.ctx, c.t.asTransactions(c.keys, decide.Causal), decide.Causal, thorough); core == nil {
-			c.recordDecision(CausalConvergence, nil, err)
+	ask := func(model string, m decide.Model, e effort) (order, core []int32) {
+		if !undecided(model) {
+			return nil, nil
 		}
+		order, core, err := c.t.ask(c.ctx, c.t.asTransactions(c.keys, m), m, e)
+		if core == nil {
+			c.recordDecision(model, nil, err)
+		}
+		return order, core
 	}
+	order, divergent := ask(CausalConvergence, decide.Causal, thorough)
+	_, acausal := ask(Causal, decide.WeakCausal, brief)
 	if undecided(Causal, CausalConvergence, CausalMemory, WritesFollowReads) {
 		c.judgeByClocks(s, order, undecided)
 	}
-	if core != nil && undecided(CausalConvergence) {
-		c.recordCore(CausalConvergence, core, nil)
+	if divergent != nil && undecided(CausalConvergence) {
+		c.recordCore(CausalConvergence, divergent, nil)
+	}
+	if acausal != nil && undecided(Causal) {
+		c.recordCore(Causal, acausal, nil)
 	}
 	if undecided(PRAM) {
 		bad, err := judgePRAM(c.ctx, c.t, c.keys, c.sharedView())
@@ -249,9 +257,9 @@ func (c *classifier) causalFamily(s *sessions) {
 	}
 }
 
-// judgeByClocks decides the models that the judge of transactions does not have,
-// and finds the best witness if it refuted causal-convergence. order is nil, or the
-// order of the judge.
+// judgeByClocks decides the models that the judge of transactions does not have or
+// gave up. For those that it refuted, judgeByClocks counts the violations and finds the
+// best witness. order is nil, or the judge's order for causal-convergence.
 func (c *classifier) judgeByClocks(s *sessions, order []int32, undecided func(...string) bool) {
 	clocks := c.sharedView().c
 	if clocks.at == nil {

@@ -17,6 +17,7 @@ import (
 type runs struct {
 	t      *trace
 	places []place // by operation; a read has the place of the write that it found
+	path   []int32 // memory for findPlace
 }
 
 // place is a position in a run: `root` is its first write, and `depth` the number of
@@ -33,7 +34,7 @@ const (
 // orderEachKey looks at each key alone. It returns an order of the writes that
 // explains the reads of each key, or a violation of the model sequential.
 func orderEachKey(ctx context.Context, t *trace, keys int) (writes []decide.Pair, bad *violation, err error) {
-	s := &runs{t, slices.Repeat([]place{{root: pending}}, len(t.ops))}
+	s := &runs{t: t, places: slices.Repeat([]place{{root: pending}}, len(t.ops))}
 	for i := range int32(len(t.ops)) {
 		if bad := s.findPlace(i); bad != nil {
 			return nil, bad, nil
@@ -66,7 +67,7 @@ func orderEachKey(ctx context.Context, t *trace, keys int) (writes []decide.Pair
 // compare-and-sets form a circle.
 func (s *runs) findPlace(i int32) *violation {
 	t := s.t
-	path := make([]int32, 0, 8) // each of them found the value of the next one
+	path := s.path[:0] // each of them found the value of the next one
 	for ; i >= 0 && s.places[i].root == pending; i = t.writerOf[i] {
 		path, s.places[i].root = append(path, i), waiting
 		switch w := t.writerOf[i]; {
@@ -77,6 +78,7 @@ func (s *runs) findPlace(i int32) *violation {
 			return new(newViolation(Sequential, i, path, "each of these operations read the value of another one, so none of them can be the first"))
 		}
 	}
+	s.path = path
 	at := place{root: i}
 	if i >= 0 {
 		at = s.places[i]

@@ -94,6 +94,10 @@ const (
 	// Atomic is like Causal, with one exception: if a transaction sees another
 	// one, it need not see the transactions that the other one saw.
 	Atomic
+	// WeakCausal is like Causal, but each transaction may assume its own order of
+	// the commits (Perrin, Mostefaoui and Jard, Causal consistency: beyond memory,
+	// 2016). Each transaction may have one read at most. Prove does not know this model.
+	WeakCausal
 )
 
 // Answer is the result of Decide.

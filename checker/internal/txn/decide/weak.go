@@ -7,7 +7,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/txn/graph"
 )
 
-// weakSearch decides the models Causal and Atomic. In these models, a
+// weakSearch decides Causal, WeakCausal and Atomic. In these models, a
 // transaction sees some of the other transactions. If a transaction sees
 // another one, it sees all writes of the other one. For each key, a transaction
 // reads the latest version by the transactions that it sees.
@@ -18,7 +18,7 @@ import (
 // needs no guesses (Biswas and Enea, On the complexity of checking
 // transactional consistency, OOPSLA 2019). weakSearch records that one
 // transaction committed before another one only if the current order
-// contradicts this.
+// contradicts this. For WeakCausal, it records nothing.
 type weakSearch struct {
 	*problem
 	o      *order
@@ -36,6 +36,9 @@ type weakSearch struct {
 	reader  []int32 // by key: the round in which `version` was set
 	seen    []int32 // by transaction: the last round that reached it
 	todo    []int32
+
+	unaware []int32 // by transaction: 1 + a transaction that it did not see, see hasSeen
+	steps   int     // the work since the last call of stop
 }
 
 // derived means that transaction `from` committed before transaction `to`.
@@ -68,6 +71,9 @@ func newWeak(p *problem, o *order, stop func() bool) *weakSearch {
 			}
 		}
 	})
+	if p.model == WeakCausal {
+		w.unaware = make([]int32, p.Txns)
+	}
 	return w
 }
 
@@ -79,11 +85,13 @@ func (w *weakSearch) orderCommits() result {
 		n := len(w.derived)
 		w.findOverwrites()
 		for t := range int32(w.Txns) {
-			if t&0xff == 0 && w.stop() {
-				return late
-			}
 			if !w.checkTxn(t) {
 				return impossible
+			}
+			for w.steps++; w.steps >= 0x100; w.steps -= 0x100 {
+				if w.stop() {
+					return late
+				}
 			}
 		}
 		if len(w.derived) == n {
@@ -135,6 +143,9 @@ func (w *weakSearch) checkTxn(t int32) bool {
 			return false
 		}
 	}
+	if w.model == WeakCausal { // the order never improves, so each read may visit the whole history
+		w.steps += len(w.todo)
+	}
 	return true
 }
 
@@ -149,10 +160,10 @@ func (w *weakSearch) visitSeen(by, t, first int32) bool {
 		if !w.compareWrites(u, t) {
 			return false
 		}
-		// In both models, t sees all earlier transactions of its session. So
+		// In all models, t sees all earlier transactions of its session. So
 		// the loop follows the session to its beginning, even if t also read a
 		// version of u.
-		if w.model == Causal || w.before[by] == u {
+		if w.model != Atomic || w.before[by] == u {
 			w.seen[u] = w.round
 			w.todo = append(w.todo, u)
 		}
@@ -177,7 +188,7 @@ func (w *weakSearch) seenBy(t int32) iter.Seq[int32] {
 // isVisible reports whether t saw transaction u, which `by` saw directly. `by`
 // is t itself, or a transaction that t saw.
 func (w *weakSearch) isVisible(u, by, t int32) bool {
-	return w.model == Causal || by == t || w.before[by] == u
+	return w.model != Atomic || by == t || w.before[by] == u
 }
 
 func (w *weakSearch) commitPosition(writer int32) int32 {
@@ -204,6 +215,14 @@ func (w *weakSearch) compareWrites(u, t int32) bool {
 			w.blameTxns(d)
 			return false
 		}
+		if w.model == WeakCausal {
+			if !w.hasSeen(u, writer) {
+				continue
+			}
+			w.blameTxns(d)
+			w.blameTxns(derived{edge{writer, None}, u})
+			return false
+		}
 		_, cycle, reasons := w.o.addEdge(d.edge, int32(len(w.derived)))
 		if cycle != nil {
 			w.blamed = append(w.blamed, cycle...)
@@ -216,6 +235,22 @@ func (w *weakSearch) compareWrites(u, t int32) bool {
 		w.derived = append(w.derived, d)
 	}
 	return true
+}
+
+// hasSeen reports whether transaction t saw another one. If it did not, the transactions
+// that it saw did not either, and hasSeen remembers them.
+func (w *weakSearch) hasSeen(t, other int32) bool {
+	for todo := []int32{t}; len(todo) > 0; todo, w.steps = todo[1:], w.steps+1 {
+		for u := range w.seenBy(todo[0]) {
+			if u == other {
+				return true
+			}
+			if w.unaware[u] != other+1 && w.o.at[u] > w.o.at[other] {
+				w.unaware[u], todo = other+1, append(todo, u)
+			}
+		}
+	}
+	return false
 }
 
 // blameTxns adds to `blamed` all transactions that prove the order d. These
