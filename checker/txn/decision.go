@@ -188,7 +188,7 @@ func (d *decider) proveRefuted(def definition, core []int32) infer.Anomaly {
 	if len(txns) > maxProof {
 		return out
 	}
-	part := explain.Subset(d.log, txns)
+	part := txnlog.Subset(d.log, txns)
 	found, err := d.infer(part)
 	if err != nil {
 		return out

@@ -36,12 +36,7 @@ func processEdges(l *txnlog.Log) []graph.Edge {
 
 // realtimeEdges returns edges from each successful transaction to all
 // transactions that were invoked after its completion and did not fail.
-//
-// The edges lead through barriers, see graph.Graph, so three edges for each
-// transaction are enough. A barrier replaces several completions in a row,
-// without an invocation between them. Edges lead from each barrier to the
-// transactions that were invoked next, and to the next barrier. The barriers are
-// numbered from n.
+// The barriers are numbered from n.
 func realtimeEdges(l *txnlog.Log, n int) (edges []graph.Edge, barriers int) {
 	events := make([]int32, l.Events) // by position of an event: 1 + its transaction, negative if the event is a completion
 	for t := range l.Txns {
@@ -56,27 +51,15 @@ func realtimeEdges(l *txnlog.Log, n int) (edges []graph.Edge, barriers int) {
 			events[tx.Complete] = -int32(t) - 1
 		}
 	}
-	edges = make([]graph.Edge, 0, 3*len(l.Txns))
-	open := false
+	line := graph.Timeline{First: n, Edges: make([]graph.Edge, 0, 3*len(l.Txns))}
 	for _, e := range events {
-		switch {
-		case e < 0:
-			if !open {
-				if barriers > 0 {
-					edges = append(edges, graph.NewHop(int32(n+barriers-1), int32(n+barriers)))
-				}
-				barriers++
-				open = true
-			}
-			edges = append(edges, graph.NewEdge(-e-1, int32(n+barriers-1), graph.Realtime))
-		case e > 0:
-			if barriers > 0 {
-				edges = append(edges, graph.NewHop(int32(n+barriers-1), e-1))
-			}
-			open = false
+		if e < 0 {
+			line.Complete(-e - 1)
+		} else if e > 0 {
+			line.Invoke(e - 1)
 		}
 	}
-	return edges, barriers
+	return line.Edges, line.Barriers
 }
 
 // mayHaveCycle returns false if the dependencies have no cycle, even together with the

@@ -24,5 +24,5 @@ func New(l *txnlog.Log, timeline *phase.Timeline) *explain.Explainer { return ex
 func Shrink(ctx context.Context, l *txnlog.Log, a infer.Anomaly, shows func(*txnlog.Log) bool) ([]int32, bool) {
 	return explain.Shrink(ctx, l, a, shows)
 }
-func Subset(l *txnlog.Log, txns []int32) *txnlog.Log { return explain.Subset(l, txns) }
+func Subset(l *txnlog.Log, txns []int32) *txnlog.Log { return txnlog.Subset(l, txns) }
 func Txns(a infer.Anomaly) []int32                   { return explain.Transactions(a) }

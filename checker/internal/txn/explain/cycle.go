@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/capstan-dev/capstan/checker/internal/txn/graph"
@@ -22,7 +23,7 @@ func doubtfulLast(c *infer.Cycle) []infer.Step {
 			last = i
 		}
 	}
-	return append(append([]infer.Step{}, c.Steps[last+1:]...), c.Steps[:last+1]...)
+	return slices.Concat(c.Steps[last+1:], c.Steps[:last+1])
 }
 
 // describeCycle describes the steps of a cycle, for example "A, so T1 < T2; but
@@ -95,35 +96,31 @@ func (t *Explainer) hasFun(mop int32, f txnlog.Fun) bool {
 }
 
 func (t *Explainer) updateVerb(mop int32) string {
-	if t.addsToSet(mop) {
+	switch {
+	case t.addsToSet(mop):
 		return "add"
+	case t.isAppend(mop):
+		return "append"
 	}
-	return "append"
+	return "write"
 }
 
 func (t *Explainer) isPredicate(mop int32) bool { return t.hasFun(mop, txnlog.Predicate) }
 
-// describeRead returns what a micro-operation read, as text.
+// describeRead returns what a micro-operation read, or else v, as text.
 func (t *Explainer) describeRead(mop int32, v txnlog.Value) string {
-	if mop == infer.None {
+	if mop == infer.None || t.log.Mops[mop].Fun.Writes() {
 		return t.formatValue(v)
 	}
-	m := t.log.Mops[mop]
-	switch m.Fun {
-	case txnlog.List, txnlog.Odd, txnlog.Set:
-		return t.describeCollection(m)
-	case txnlog.Predicate:
-		return t.log.FormatValue(m.Value)
-	}
-	return t.formatValue(v)
+	return t.describeResult(t.log.Mops[mop])
 }
 
 // describeWrite returns a text like "deleted key 3".
 func (t *Explainer) describeWrite(mop int32, key string, v txnlog.Value) string {
 	switch {
-	case mop != infer.None && t.log.Mops[mop].Fun == txnlog.Delete:
+	case t.hasFun(mop, txnlog.Delete):
 		return "deleted key " + key
-	case mop != infer.None && t.log.Mops[mop].Fun == txnlog.Insert:
+	case t.hasFun(mop, txnlog.Insert):
 		return "inserted key " + key + " with " + t.formatValue(v)
 	}
 	return "set key " + key + " to " + t.formatValue(v)

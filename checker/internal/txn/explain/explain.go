@@ -77,7 +77,7 @@ func Transactions(a infer.Anomaly) []int32 {
 			}
 		}
 	}
-	steps := []infer.Step{}
+	var steps []infer.Step
 	if a.Cycle != nil {
 		steps = a.Cycle.Steps
 	}
@@ -217,27 +217,14 @@ func (t *Explainer) describeMops(i int32) []string {
 }
 
 func (t *Explainer) describeMop(m txnlog.Mop) string {
-	if m.Fun == txnlog.Predicate {
-		return t.log.FormatValue(m.Value)
-	}
-	key := t.log.Keys[m.Key]
 	switch m.Fun {
-	case txnlog.Insert:
-		return "insert " + key + " " + t.formatValue(m.Value)
+	case txnlog.Predicate:
+		return t.describeResult(m)
 	case txnlog.Delete:
-		return "delete " + key
-	case txnlog.Append:
-		return "append " + key + " " + t.formatValue(m.Value)
-	case txnlog.Add:
-		return "add " + key + " " + t.formatValue(m.Value)
-	case txnlog.Write:
-		return "w " + key + " " + t.formatValue(m.Value)
-	case txnlog.Read:
-		return "r " + key + " " + t.formatValue(m.Value)
-	case txnlog.List, txnlog.Odd, txnlog.Set:
-		return "r " + key + " " + t.describeCollection(m)
+		return "delete " + t.log.Keys[m.Key]
 	}
-	return "r " + key + " ?"
+	verb := map[txnlog.Fun]string{txnlog.Insert: "insert", txnlog.Append: "append", txnlog.Add: "add", txnlog.Write: "w"}[m.Fun]
+	return cmp.Or(verb, "r") + " " + t.log.Keys[m.Key] + " " + t.describeResult(m)
 }
 
 func (t *Explainer) formatValue(v txnlog.Value) string {
@@ -247,13 +234,17 @@ func (t *Explainer) formatValue(v txnlog.Value) string {
 	return t.log.FormatValue(v)
 }
 
-// describeCollection returns the list or set that a micro-operation read, as
-// text.
-func (t *Explainer) describeCollection(m txnlog.Mop) string {
-	if m.Fun == txnlog.Set {
+// describeResult returns what a micro-operation read or wrote, as text.
+func (t *Explainer) describeResult(m txnlog.Mop) string {
+	switch m.Fun {
+	case txnlog.Set:
 		return "#{" + t.lastElements(slices.Sorted(slices.Values(t.log.Elements(m)))) + "}"
+	case txnlog.List, txnlog.Odd:
+		return "[" + t.lastElements(t.log.Elements(m)) + "]"
+	case txnlog.Blind:
+		return "?"
 	}
-	return "[" + t.lastElements(t.log.Elements(m)) + "]"
+	return t.formatValue(m.Value)
 }
 
 // lastElements shortens a list to its last 12 elements, and returns them as

@@ -100,12 +100,12 @@ func TestShrink(t *testing.T) {
 	}
 	for _, start := range []infer.Anomaly{a, {Kind: a.Kind}} { // with the cycle, and without it
 		txns, minimal := explain.Shrink(context.Background(), l, start, shows)
-		if !minimal || len(txns) == 0 || len(txns) > 4 || !shows(explain.Subset(l, txns)) {
+		if !minimal || len(txns) == 0 || len(txns) > 4 || !shows(txnlog.Subset(l, txns)) {
 			t.Fatalf("%s: %v, minimal %v", a.Kind, txns, minimal)
 		}
 		for i := range txns {
 			rest := append(append([]int32{}, txns[:i]...), txns[i+1:]...)
-			if len(rest) > 0 && shows(explain.Subset(l, rest)) {
+			if len(rest) > 0 && shows(txnlog.Subset(l, rest)) {
 				t.Errorf("%v shows it without %d", txns, txns[i])
 			}
 		}

@@ -16,28 +16,27 @@ func (t *Explainer) describeFound(f *infer.Found) string {
 	if model, ok := strings.CutSuffix(f.Kind, "-cycle-exists"); ok {
 		return fmt.Sprintf("%s allows no execution of these %d transactions, in any order of their writes%s.", isolation.Friendly(model), len(f.Txns), strings.TrimSuffix("; "+f.Why, "; "))
 	}
+	read := fmt.Sprintf("%s read key %s as %s", w.txnName(0), w.keyName(), w.describeRead(0, 0))
+	write := t.updateVerb(w.mop(1)) + " of " + w.value(0)
 	switch f.Kind {
 	case isolation.Internal:
 		return fmt.Sprintf("%s contradicts itself: after its own %s it read key %s as %s, which does not follow from what it had read and written.",
 			w.txnName(0), w.describeMop(1), w.keyName(), w.describeRead(0, 1))
 	case isolation.G1a:
-		return fmt.Sprintf("%s read key %s as %s, seeing %s%s: but that transaction failed, so it must not be seen by anyone (aborted read).",
-			w.txnName(0), w.keyName(), w.describeRead(0, 0), w.writer(1), w.describeWrite(0))
+		return fmt.Sprintf("%s, seeing %s's %s: but that transaction failed, so it must not be seen by anyone (aborted read).", read, w.txnName(1), write)
 	case isolation.G1b:
-		if m, ok := w.mopOf(1); ok && m.Fun == txnlog.Add {
-			return fmt.Sprintf("%s read key %s as %s, with one element that %s added to it, but without its %s (intermediate read).",
-				w.txnName(0), w.keyName(), w.describeRead(0, 0), w.txnName(1), w.describeWrite(0))
+		if t.addsToSet(w.mop(1)) {
+			return fmt.Sprintf("%s, with one element that %s added to it, but without its %s (intermediate read).", read, w.txnName(1), write)
 		}
-		return fmt.Sprintf("%s read key %s as %s, seeing %s%s, which that transaction itself overwrote before it committed (intermediate read).",
-			w.txnName(0), w.keyName(), w.describeRead(0, 0), w.writer(1), w.describeWrite(0))
+		return fmt.Sprintf("%s, seeing %s's %s, which that transaction itself overwrote before it committed (intermediate read).", read, w.txnName(1), write)
 	case isolation.DirtyUpdate:
-		return fmt.Sprintf("%s of key %s was built on %s of %s, which failed (dirty update).", w.versionOf(1, 0), w.keyName(), w.value(0), w.txnName(1))
+		return fmt.Sprintf("%s's version %s of key %s was built on %s of %s, which failed (dirty update).", w.txnName(0), w.value(1), w.keyName(), w.value(0), w.txnName(1))
 	case isolation.DuplicateElements:
-		return fmt.Sprintf("%s read key %s as %s, which has %s more than once, although it was written only once.", w.txnName(0), w.keyName(), w.describeRead(0, 0), w.value(0))
+		return fmt.Sprintf("%s, which has %s more than once, although it was written only once.", read, w.value(0))
 	case isolation.IncompatibleOrder:
-		return w.describeIncompatible()
+		return w.describeIncompatible(read)
 	case isolation.FutureRead:
-		return fmt.Sprintf("%s read key %s as %s, with %s, which it only wrote afterwards.", w.txnName(0), w.keyName(), w.describeRead(0, 0), w.value(0))
+		return fmt.Sprintf("%s, with %s, which it only wrote afterwards.", read, w.value(0))
 	case isolation.LostUpdate:
 		return fmt.Sprintf("%s all read key %s at the same version, %s, and then wrote to it: at most one of these updates can have built on what was there, the others are lost.",
 			w.allTxnNames(), w.keyName(), w.describeRead(0, 0))
@@ -46,10 +45,10 @@ func (t *Explainer) describeFound(f *infer.Found) string {
 	case isolation.PredicateReadMiss:
 		return fmt.Sprintf("%s ran %s, which does not have key %s, though every version of that key matches.", w.txnName(0), w.describeRead(0, 0), w.keyName())
 	case isolation.GarbageRead:
-		if m, ok := w.mopOf(0); ok && m.Fun == txnlog.Read {
+		if t.hasFun(w.mop(0), txnlog.Read) {
 			return fmt.Sprintf("%s read key %s as %s, which nobody wrote; if registers had an initial value, set --init.", w.txnName(0), w.keyName(), w.value(0))
 		}
-		return fmt.Sprintf("%s read key %s as %s, with %s, which nobody wrote.", w.txnName(0), w.keyName(), w.describeRead(0, 0), w.value(0))
+		return fmt.Sprintf("%s, with %s, which nobody wrote.", read, w.value(0))
 	}
 	return fmt.Sprintf("%s on key %s: %s.", f.Kind, w.keyName(), w.allTxnNames())
 }
@@ -90,60 +89,34 @@ func (w wording) value(i int) string {
 	return "?"
 }
 
-// mopOf returns the micro-operation that the finding gives for the i-th
-// transaction. ok is false if there is none.
-func (w wording) mopOf(i int) (txnlog.Mop, bool) {
-	if i < len(w.f.Mops) && w.f.Mops[i] != infer.None {
-		return w.t.log.Mops[w.f.Mops[i]], true
+// mop returns the micro-operation of the i-th transaction, or None.
+func (w wording) mop(i int) int32 {
+	if i < len(w.f.Mops) {
+		return w.f.Mops[i]
 	}
-	return txnlog.Mop{}, false
+	return infer.None
 }
 
 // describeRead returns what the i-th transaction read. If this is unknown,
 // describeRead returns f.Values[value].
 func (w wording) describeRead(i, value int) string {
-	m, ok := w.mopOf(i)
-	switch {
-	case ok && (m.Fun == txnlog.List || m.Fun == txnlog.Odd || m.Fun == txnlog.Set):
-		return w.t.describeCollection(m)
-	case ok && m.Fun == txnlog.Predicate:
-		return w.t.log.FormatValue(m.Value)
-	case ok && m.Fun == txnlog.Read:
-		return w.t.formatValue(m.Value)
+	if mop := w.mop(i); mop != infer.None && !w.t.log.Mops[mop].Fun.Writes() {
+		return w.t.describeResult(w.t.log.Mops[mop])
 	}
 	return w.value(value)
 }
 
 // describeMop returns the i-th micro-operation in quotes.
 func (w wording) describeMop(i int) string {
-	if m, ok := w.mopOf(i); ok {
-		return "\"" + w.t.describeMop(m) + "\""
+	if mop := w.mop(i); mop != infer.None {
+		return "\"" + w.t.describeMop(w.t.log.Mops[mop]) + "\""
 	}
 	return "operations"
 }
 
-func (w wording) writer(i int) string { return w.txnName(i) + "'s " }
-
-// describeWrite returns "append of 3", "add of 3" or "write of 3".
-func (w wording) describeWrite(value int) string {
-	m, ok := w.mopOf(1)
-	switch {
-	case ok && m.Fun == txnlog.Append:
-		return "append of " + w.value(value)
-	case ok && m.Fun == txnlog.Add:
-		return "add of " + w.value(value)
-	}
-	return "write of " + w.value(value)
-}
-
-func (w wording) versionOf(value, txn int) string {
-	return w.txnName(txn) + "'s version " + w.value(value)
-}
-
-func (w wording) describeIncompatible() string {
-	first := fmt.Sprintf("%s read key %s as %s", w.txnName(0), w.keyName(), w.describeRead(0, 0))
-	if m, ok := w.mopOf(1); ok && m.Fun == txnlog.Append {
-		if read, ok := w.mopOf(0); ok && !slices.Contains(w.t.log.Elements(read), m.Value) {
+func (w wording) describeIncompatible(first string) string {
+	if l := w.t.log; w.t.hasFun(w.mop(1), txnlog.Append) {
+		if w.mop(0) != infer.None && !slices.Contains(l.Elements(l.Mops[w.mop(0)]), l.Mops[w.mop(1)].Value) {
 			return fmt.Sprintf("%s, with %s but without %s, which %s had appended before it.", first, w.value(0), w.value(1), w.txnName(1))
 		}
 		return fmt.Sprintf("%s, with %s before %s, but %s appended %s first.", first, w.value(0), w.value(1), w.txnName(1), w.value(1))

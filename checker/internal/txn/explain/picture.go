@@ -33,11 +33,7 @@ func (t *Explainer) Pictures(anomalies []infer.Anomaly) []isolation.Picture {
 
 func (t *Explainer) pictureNode(i int32) isolation.PictureNode {
 	x := &t.log.Txns[i]
-	n := isolation.PictureNode{Name: t.txnName(i), Process: int(x.Process), Side: t.sideOf(x), Outcome: x.Outcome.String(), Time: t.timeRange(x), Mops: t.describeMops(i)}
-	if int(x.Node) < len(t.log.Nodes) {
-		n.Node = t.log.Nodes[x.Node]
-	}
-	return n
+	return isolation.PictureNode{Name: t.txnName(i), Process: int(x.Process), Node: t.nodeOf(x), Side: t.sideOf(x), Outcome: x.Outcome.String(), Time: t.timeRange(x), Mops: t.describeMops(i)}
 }
 
 func (t *Explainer) pictureEdge(s infer.Step) isolation.PictureEdge {
@@ -61,7 +57,7 @@ func (t *Explainer) pictureEdge(s infer.Step) isolation.PictureEdge {
 
 // nextVersion returns the version that replaced s.Value, as text.
 func (t *Explainer) nextVersion(s infer.Step) string {
-	if s.ToMop != infer.None && t.log.Mops[s.ToMop].Fun == txnlog.Delete {
+	if t.hasFun(s.ToMop, txnlog.Delete) {
 		return "deleted"
 	}
 	return t.formatValue(s.Next)

@@ -47,7 +47,7 @@ func TestProofs(t *testing.T) {
 				}
 				slices.Sort(txns)
 				proofs++
-				if allowed, known := oracle.New(explain.Subset(l, txns)).Allows()[a.Models[0]]; known && allowed {
+				if allowed, known := oracle.New(txnlog.Subset(l, txns)).Allows()[a.Models[0]]; known && allowed {
 					t.Errorf("%s, seed %d: %s is refuted by %v, which it allows", level, seed, a.Models, txns)
 				}
 			}

@@ -72,7 +72,9 @@ func (u *Universe) Infer(*txnlog.Log) (*infer.Inference, error) {
 		}
 	}
 	for _, v := range x.updated {
-		x.lostUpdate(v, x.updates[v])
+		if reads := x.updates[v]; len(reads) > 1 {
+			x.out.Found.Add(isolation.LostUpdate, func() infer.Found { return infer.At(u.Log, v.key, reads, v.value) })
+		}
 	}
 	x.out.Evidence = func(from, to int32, c graph.Class) infer.Evidence {
 		return u.findEvidence(x.clues, dependency{from, to, c})
@@ -159,9 +161,7 @@ func (x *inference) checkInner(t, mop, before int32) {
 		want = txnlog.Nil
 	}
 	if want != got {
-		x.out.Found.Add(isolation.Internal, func() infer.Found {
-			return infer.Found{Key: x.Log.Mops[mop].Key, Txns: []int32{t, t}, Mops: []int32{mop, before}, Values: []txnlog.Value{want, got}}
-		})
+		x.out.Found.Add(isolation.Internal, func() infer.Found { return infer.At(x.Log, x.Log.Mops[mop].Key, []int32{mop, before}, want, got) })
 		x.checkSource(t, mop, x.Log.Mops[mop].Key, got)
 	}
 }
@@ -189,22 +189,6 @@ func (x *inference) checkRead(t, mop int32) {
 	for _, next := range x.laterVersions(m.Key, v) {
 		x.addEdge(t, t, next.txn, graph.RW, infer.Evidence{Key: m.Key, FromMop: mop, ToMop: next.mop, Value: v.value, Next: next.value})
 	}
-}
-
-// lostUpdate reports that several transactions read the same version and then
-// wrote the key.
-func (x *inference) lostUpdate(v written, reads []int32) {
-	if len(reads) < 2 {
-		return
-	}
-	x.out.Found.Add(isolation.LostUpdate, func() infer.Found {
-		f := infer.Found{Key: v.key, Mops: reads, Values: []txnlog.Value{v.value}}
-		for _, mop := range reads {
-			at, _ := slices.BinarySearchFunc(x.Log.Txns, mop+1, func(t txnlog.Txn, i int32) int { return int(t.Last - i) })
-			f.Txns = append(f.Txns, int32(at))
-		}
-		return f
-	})
 }
 
 // predicateRead checks all keys about which a predicate read gives information.
@@ -319,11 +303,10 @@ func (x *inference) checkSource(t, mop, k int32, value txnlog.Value) bool {
 		return true
 	}
 	x.out.Found.Add(kind, func() infer.Found {
-		f := infer.Found{Key: k, Txns: []int32{t}, Mops: []int32{mop}, Values: []txnlog.Value{value}}
-		if v != nil {
-			f.Txns, f.Mops = append(f.Txns, v.txn), append(f.Mops, v.mop)
+		if v == nil {
+			return infer.At(x.Log, k, []int32{mop}, value)
 		}
-		return f
+		return infer.At(x.Log, k, []int32{mop, v.mop}, value)
 	})
 	return false
 }

@@ -108,121 +108,40 @@ func parseTest(b json.RawMessage) (t test, err error) {
 // inserts the keys. If the history has other operations, Read returns a
 // *history.MalformedError.
 func Read(h *history.History) (*Universe, error) {
-	pairs, err := history.Pairs(h)
+	u := &Universe{reads: map[int32]answer{}, key: map[string]int32{}, text: map[string]txnlog.Value{}, init: infer.None}
+	l, err := txnlog.FromCalls(h, u.addCall)
 	if err != nil {
 		return nil, err
 	}
-	u := &Universe{Log: &txnlog.Log{Nodes: []string{""}, Events: len(h.Events), Nemesis: txnlog.NemesisOf(h)}, reads: map[int32]answer{}, key: map[string]int32{}, text: map[string]txnlog.Value{}, init: infer.None}
-	u.unborn, u.dead = u.parseValue("unborn"), u.parseValue("dead")
-	at := positions{}
-	for i := range h.Events {
-		at[&h.Events[i]] = int32(i)
-	}
-	timeless := h.Timeless()
-	first := trustedInit(pairs, at)
-	slices.SortStableFunc(pairs, func(a, b history.Pair) int { return completedAt(a, at) - completedAt(b, at) })
-	for _, p := range pairs {
-		if first != nil && p.Complete == first {
-			u.init = int32(len(u.Log.Txns))
-		}
-		if err := u.transaction(p, at, timeless); err != nil {
-			return nil, err
-		}
+	began := func(t txnlog.Txn) bool { return t.Invoke != txnlog.Never && t.Invoke < l.Txns[0].Complete }
+	if u.Log = l; u.init != infer.None && slices.ContainsFunc(l.Txns[1:], began) {
+		u.init = infer.None // the other transaction may not have seen it
 	}
 	return u, nil
 }
 
-// trustedInit returns the completion of init if init certainly came before
-// everything else. If this is not certain, trustedInit returns nil. A crashed
-// init may not have happened. If other transactions began before init ended,
-// they may not have seen it.
-func trustedInit(pairs []history.Pair, at positions) *history.Event {
-	began := func(p history.Pair) int32 {
-		if p.Invoke != nil {
-			return at[p.Invoke]
+func (u *Universe) addCall(l *txnlog.Log, p history.Pair, o txnlog.Outcome) error {
+	if u.Log == nil {
+		u.Log = l
+		u.unborn, u.dead = u.textValue("unborn"), u.textValue("dead")
+		if p.F() == "init" && o == txnlog.OK { // a crashed init may not have happened
+			u.init = 0
 		}
-		return at[p.Complete]
 	}
-	byBegin := slices.Clone(pairs)
-	slices.SortFunc(byBegin, func(a, b history.Pair) int { return int(began(a) - began(b)) })
-	if len(byBegin) == 0 {
-		return nil
-	}
-	p := byBegin[0]
-	if p.F() != "init" || p.Outcome() != history.OK || len(byBegin) > 1 && began(byBegin[1]) < at[p.Complete] {
-		return nil
-	}
-	return p.Complete
-}
-
-// completedAt returns a number by which pairs can be sorted by their
-// completions. Pairs without a completion come last.
-func completedAt(p history.Pair, at positions) int {
-	if p.Complete == nil {
-		return math.MaxInt32 + int(at[p.Invoke])
-	}
-	return int(at[p.Complete])
-}
-
-func (u *Universe) transaction(p history.Pair, at positions, timeless bool) error {
-	x := txnlog.Txn{Invoke: txnlog.Never, Complete: txnlog.Never, InvokeIndex: txnlog.Never, CompleteIndex: txnlog.Never, First: int32(len(u.Log.Mops)), Outcome: txnlog.Info}
 	e := p.Invoke // the event whose value is used
-	for _, event := range []*history.Event{p.Invoke, p.Complete} {
-		if event == nil {
-			continue
-		}
-		if event.Process > math.MaxInt32 || event.Index > math.MaxInt32 {
-			return malformedError(event, errors.New("its index or process is 2^31 or more"))
-		}
-		if e == nil || event.Kind == history.OK || event.Kind == history.Fail && hasValue(event.Value) {
-			e = event
-		}
-		x.Process, x.Node = int32(event.Process), u.nodeNumber(event.Node)
+	if e == nil || o == txnlog.OK || o == txnlog.Fail && hasValue(p.Complete.Value) {
+		e = p.Complete
 	}
-	if i := p.Invoke; i != nil {
-		x.Invoke, x.InvokeIndex = at[i], int32(i.Index)
-	}
-	if c := p.Complete; c != nil {
-		x.Complete, x.CompleteIndex = at[c], int32(c.Index)
-		x.Outcome = map[history.Kind]txnlog.Outcome{history.OK: txnlog.OK, history.Fail: txnlog.Fail, history.Info: txnlog.Info}[c.Kind]
-	}
-	if !timeless {
-		if p.Invoke != nil {
-			x.Start = p.Invoke.Time
-		}
-		if p.Complete != nil {
-			x.End = p.Complete.Time
+	if hasValue(e.Value) || o == txnlog.OK {
+		if err := u.addMops(e, o); err != nil {
+			return &history.MalformedError{Event: *e, Msg: "value: " + err.Error()}
 		}
 	}
-	if hasValue(e.Value) || x.Outcome == txnlog.OK {
-		if err := u.addMops(e, x.Outcome); err != nil {
-			return malformedError(e, err)
-		}
-	}
-	x.Last = int32(len(u.Log.Mops))
-	u.Log.Txns = append(u.Log.Txns, x)
 	return p.CheckSteps()
 }
 
 // hasValue reports whether there is a value. null counts as no value.
 func hasValue(value json.RawMessage) bool { return len(value) > 0 && string(value) != "null" }
-
-// positions maps the events of a history to their positions.
-type positions map[*history.Event]int32
-
-// malformedError returns the error for an event with a wrong value.
-func malformedError(e *history.Event, err error) error {
-	return &history.MalformedError{Event: *e, Msg: "value: " + err.Error()}
-}
-
-func (u *Universe) nodeNumber(name string) int32 {
-	at := slices.Index(u.Log.Nodes, name)
-	if at < 0 {
-		at = len(u.Log.Nodes)
-		u.Log.Nodes = append(u.Log.Nodes, name)
-	}
-	return int32(at)
-}
 
 // addMops adds the micro-operations of a transaction, or the values of init.
 func (u *Universe) addMops(e *history.Event, o txnlog.Outcome) error {
@@ -323,7 +242,7 @@ func (u *Universe) keyNumber(name string) int32 {
 	if !ok {
 		k = int32(len(u.Log.Keys))
 		u.key[name] = k
-		u.Log.Keys, u.Log.Longest = append(u.Log.Keys, name), append(u.Log.Longest, nil)
+		u.Log.Keys = append(u.Log.Keys, name)
 	}
 	return k
 }

@@ -16,6 +16,8 @@ import (
 type builder struct {
 	log  Log
 	sets bool // the history contains sets, not lists
+	// parse is nil, or parses the micro-operations in place of parseMops.
+	parse Parser
 
 	processes NumberIndex // the position of each process in calls
 	calls     []call
@@ -117,6 +119,11 @@ func (b *builder) addTxn(p history.Pair, invoke, complete int32) error {
 		value = valueOf(first)
 	}
 	t.First = int32(len(b.log.Mops))
+	if b.parse != nil {
+		err := b.parse(&b.log, p, t.Outcome)
+		t.Last = int32(len(b.log.Mops))
+		return err
+	}
 	if (value != nil || t.Outcome == OK) && !b.parseMops(value, t.Outcome == OK) {
 		return b.stepsError(last, value)
 	}

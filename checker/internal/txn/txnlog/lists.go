@@ -1,24 +1,17 @@
 package txnlog
 
-import (
-	"bytes"
-	"slices"
-)
+import "bytes"
 
-// keyLists holds the lists that were read from a key. Almost always, each of
-// these lists is the beginning of the longest list, and `others` is empty.
+// keyLists holds the lists that were read from a key. Each of them is the beginning of
+// one of the key's chains. Almost always, there is only one chain.
 type keyLists struct {
-	chain
-	others []chain
-	// text has the first elements of the chain as JSON, each followed by a comma. No
+	values []Value // the first chain
+	others [][]Value
+	// text has the first elements of values as JSON, each followed by a comma. No
 	// element in it contains a comma or a closing bracket. Other reads usually have the
 	// same text, which is then not parsed again.
 	text []byte
 }
-
-// chain is a list that was read from a key. Each list that was read from a key
-// is the beginning of one of the key's chains.
-type chain struct{ values []Value }
 
 // stray is a read of a list that belongs to one of keyLists.others.
 type stray struct{ mop, chain int32 }
@@ -41,42 +34,39 @@ func (b *builder) parseList(v []byte, m *Mop) int {
 		end, b.buf = end+len(k.text), append(b.buf, k.values[:bytes.Count(k.text, comma)]...)
 	}
 	end += b.parseElements(v[end:])
-	m.Value = Value(len(b.buf))
-	if !k.extendBy(b.buf) {
-		b.addStray(k, b.buf)
-	} else if continues && end == len(raw)+len("[]") && bytes.Count(raw, comma)+1 == len(b.buf) {
+	if b.addList(m, b.buf) && continues && end == len(raw)+len("[]") && bytes.Count(raw, comma)+1 == len(b.buf) {
 		k.text = append(append(k.text, raw[len(k.text):]...), ',')
 	}
 	return end
 }
 
-// addStray adds a list that contradicts the first chain of its key.
-func (b *builder) addStray(k *keyLists, values []Value) {
-	at := slices.IndexFunc(k.others, func(c chain) bool { return c.agreesWith(values) })
-	if at < 0 {
-		at = len(k.others)
-		k.others = append(k.others, chain{})
+// addList makes m, which is the next micro-operation of the log, a read of a list. It
+// returns false if the list contradicts the first chain of its key.
+func (b *builder) addList(m *Mop, list []Value) bool {
+	m.Fun, m.Value = List, Value(len(list))
+	k := &b.keys[m.Key]
+	if extend(&k.values, list) {
+		return true
 	}
-	k.others[at].extendBy(values)
-	b.strays = append(b.strays, stray{int32(len(b.log.Mops)), int32(at)})
+	for at := 0; ; at++ {
+		if at == len(k.others) {
+			k.others = append(k.others, nil)
+		}
+		if extend(&k.others[at], list) {
+			b.strays = append(b.strays, stray{int32(len(b.log.Mops)), int32(at)})
+			return false
+		}
+	}
 }
 
-// agreesWith reports whether the list is the beginning of the chain, or the
-// chain is the beginning of the list.
-func (c *chain) agreesWith(values []Value) bool {
-	n := min(len(values), len(c.values))
-	return slices.Equal(values[:n], c.values[:n])
-}
-
-// extendBy adds the elements that a list has and the chain lacks. extendBy
-// returns false if the list contradicts the chain.
-func (c *chain) extendBy(values []Value) bool {
-	if !c.agreesWith(values) {
+// extend adds the elements that a list has and a chain lacks. It returns false if
+// neither is the beginning of the other.
+func extend(chain *[]Value, list []Value) bool {
+	n := min(len(list), len(*chain))
+	if CommonPrefix(*chain, list) < n {
 		return false
 	}
-	if len(values) > len(c.values) {
-		c.values = append(c.values, values[len(c.values):]...)
-	}
+	*chain = append(*chain, list[n:]...)
 	return true
 }
 
@@ -86,22 +76,17 @@ func (b *builder) buildLog() *Log {
 		b.convertNilReads()
 	}
 	l := new(b.log) // a copy, so that the builder does not stay in memory
-	l.Longest = make([][]Value, len(b.keys))
-	swapped := map[int32]int{} // by key, if its longest chain is not the first one: the number of elements that these two chains have in common
-	for k := range b.keys {
-		best := 0
-		l.Longest[k] = b.keys[k].values
-		for i, c := range b.keys[k].others {
-			if len(c.values) > len(l.Longest[k]) {
-				best, l.Longest[k] = i+1, c.values
+	l.Longest = make([][]Value, len(l.Keys))
+	for key, k := range b.keys {
+		l.Longest[key] = k.values
+		for _, chain := range k.others {
+			if len(chain) > len(l.Longest[key]) {
+				l.Longest[key] = chain
 			}
-		}
-		if best > 0 {
-			swapped[int32(k)] = commonPrefix(b.keys[k].values, l.Longest[k])
 		}
 	}
 	if len(b.strays) > 0 {
-		b.markOdd(l, swapped)
+		b.markOdd(l)
 	}
 	return l
 }
@@ -115,7 +100,8 @@ func (b *builder) convertNilReads() {
 	}
 }
 
-func commonPrefix(a, b []Value) int {
+// CommonPrefix returns the number of elements with which both lists begin.
+func CommonPrefix(a, b []Value) int {
 	n := 0
 	for n < len(a) && n < len(b) && a[n] == b[n] {
 		n++
@@ -125,7 +111,7 @@ func commonPrefix(a, b []Value) int {
 
 // markOdd finds the reads whose lists are not the beginning of the longest
 // list, and sets their Fun to Odd.
-func (b *builder) markOdd(l *Log, swapped map[int32]int) {
+func (b *builder) markOdd(l *Log) {
 	type list struct{ key, chain, length int32 }
 	ids := map[list]Value{}
 	strays := b.strays
@@ -134,17 +120,14 @@ func (b *builder) markOdd(l *Log, swapped map[int32]int) {
 		if m.Fun != List {
 			continue
 		}
-		at := int32(-1)
+		k := &b.keys[m.Key]
+		at, values := int32(-1), k.values
 		if len(strays) > 0 && strays[0].mop == int32(i) {
-			at, strays = strays[0].chain, strays[1:]
-		} else if _, moved := swapped[m.Key]; !moved {
-			continue
+			at, values, strays = strays[0].chain, k.others[strays[0].chain], strays[1:]
+		} else if len(values) == len(l.Longest[m.Key]) {
+			continue // the first chain is the longest one
 		}
-		values := b.keys[m.Key].values
-		if at >= 0 {
-			values = b.keys[m.Key].others[at].values
-		}
-		if int(m.Value) <= commonPrefix(values, l.Longest[m.Key]) {
+		if int(m.Value) <= CommonPrefix(values, l.Longest[m.Key]) {
 			continue
 		}
 		name := list{m.Key, at, int32(m.Value)}

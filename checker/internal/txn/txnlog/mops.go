@@ -130,12 +130,16 @@ func (b *builder) parseKey(v []byte) (int32, int) {
 		return at, n
 	}
 	n := lengthOf(v)
-	at, known := b.named[string(v[:n])]
+	return b.namedKey(v[:n]), n
+}
+
+func (b *builder) namedKey(name []byte) int32 {
+	at, known := b.named[string(name)]
 	if !known {
-		at = b.newKey(v[:n])
+		at = b.newKey(name)
 		b.named[b.log.Keys[at]] = at
 	}
-	return at, n
+	return at
 }
 
 func (b *builder) newKey(name []byte) int32 {

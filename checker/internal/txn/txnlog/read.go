@@ -34,7 +34,7 @@ func ReadFile(f *history.File, sets bool, ignore ...string) (*Log, error) {
 	if readErr != nil && (h == nil || len(h.Events) == 0) {
 		return nil, readErr
 	}
-	l, err := fromHistory(h, sets)
+	l, err := newBuilder(sets).addAll(h)
 	if err != nil {
 		return nil, errors.Join(readErr, history.InFile(f.Name, err))
 	}
@@ -66,24 +66,33 @@ func reserve[T any](some []T, share float64) []T {
 // FromHistory returns the log of a history. The value of each operation must be
 // a list of micro-operations: ["append", key, value], ["w", key, value] and
 // ["r", key, result].
-func FromHistory(h *history.History) (*Log, error) { return fromHistory(h, false) }
+func FromHistory(h *history.History) (*Log, error) { return newBuilder(false).addAll(h) }
 
 // SetsFromHistory is like FromHistory, but for transactions on sets. The
 // micro-operations of these transactions are ["add", key, element] and ["r",
 // key, elements].
-func SetsFromHistory(h *history.History) (*Log, error) { return fromHistory(h, true) }
+func SetsFromHistory(h *history.History) (*Log, error) { return newBuilder(true).addAll(h) }
 
-func fromHistory(h *history.History, sets bool) (*Log, error) {
+// Parser appends the micro-operations of a call to a log, with their keys and values.
+type Parser func(*Log, history.Pair, Outcome) error
+
+// FromCalls is like FromHistory, but for micro-operations that only `parse` knows.
+func FromCalls(h *history.History, parse Parser) (*Log, error) {
+	b := newBuilder(false)
+	b.parse = parse
+	return b.addAll(h)
+}
+
+func (b *builder) addAll(h *history.History) (*Log, error) {
 	if _, err := history.Pairs(h); err != nil {
 		return nil, err
 	}
 	if h.Cut && history.CompletionOnly(h) {
 		return nil, errors.New("the history is cut off, and without invocations nothing tells which transactions are missing")
 	}
-	b := newBuilder(sets)
 	var e history.Event
 	for _, e = range h.Events {
-		if e.Process != history.Nemesis { // a program may have made the history
+		if e.Process != history.Nemesis && b.parse == nil { // a program may have made the history
 			value, err := history.Canonical(e.Value)
 			if err != nil {
 				return nil, b.stepsError(&e, e.Value)

@@ -8,7 +8,10 @@ package append
 
 import (
 	"fmt"
+	"slices"
+	"sync"
 
+	"github.com/capstan-dev/capstan/checker/internal/txn/graph"
 	"github.com/capstan-dev/capstan/checker/internal/txn/infer"
 	"github.com/capstan-dev/capstan/checker/internal/txn/txnlog"
 )
@@ -23,203 +26,163 @@ func Infer(l *txnlog.Log) (*infer.Inference, error) {
 		return nil, err
 	}
 	x.findCommitted()
-	out := &infer.Inference{Evidence: x.findEvidence, History: x.decideInput, Ordered: true}
-	var reads infer.Finds
-	wait := runParallel(func() { x.checkReads(&reads) })
+	out := &infer.Inference{Evidence: x.findEvidence, History: x.decideInput, Dependencies: sync.OnceValue(x.findEdges), Ordered: true}
 	x.checkLists(&out.Found)
-	var d infer.Dependencies
-	d.Edges, d.Barriers = x.findEdges()
-	out.Dependencies = func() infer.Dependencies { return d }
-	wait()
-	out.Found.Merge(&reads)
+	x.checkReads(&out.Found)
 	return out, nil
 }
 
-// runParallel runs a function in its own goroutine. The caller must call
-// `wait`, which returns when the function has ended. If the function panics,
-// `wait` panics too.
-func runParallel(f func()) (wait func()) {
-	done := make(chan any)
-	go func() {
-		defer func() { done <- recover() }()
-		f()
-	}()
-	return func() {
-		if p := <-done; p != nil {
-			panic(p)
-		}
-	}
+const none = infer.None
+
+// element is a value that was appended to a list or read from it.
+type element struct {
+	writer, mop int32 // the transaction and the micro-operation that appended it, or none
+	// `committed` is set for versions. It is the version itself if its transaction did
+	// not fail, and otherwise the last earlier version of this kind, or none.
+	committed    int32
+	intermediate bool // its writer appended another element to the list later
+	odd          bool // it occurs only in odd lists, see txnlog.Odd
 }
 
-// noWriter means that no transaction appended the element.
-const noWriter = -1
-
-// versions holds the versions of each list, as far as the reads show them. A
-// version is the beginning of a list, up to one of its elements.
+// versions holds the versions of each list, as far as the reads show them. A version is
+// the beginning of a key's longest list, and has the number of its last element.
 type versions struct {
-	l *txnlog.Log
-	// `order` gives, for each key, the elements of its longest list, without
-	// repetitions. The versions of these elements have the numbers first[key],
-	// first[key]+1 and so on.
+	l     *txnlog.Log
+	index *infer.ValueIndex
+	// `elements` begins with the versions, key by key. Those of a key have the numbers
+	// first[key], first[key]+1 and so on.
+	elements []element
+	first    []int32
+	// `order` gives, for each key, the elements of its longest list, without repetitions.
 	order [][]txnlog.Value
-	first []int32
-	place []places
-	// These three slices have an entry for each version. `writer` is the
-	// transaction that appended the last element of the version, or noWriter.
-	// `intermediate` is true if this transaction appended another element to
-	// the same list later. `committed` is the version itself if its transaction
-	// did not fail. If the transaction failed, `committed` is the last earlier
-	// version whose transaction did not fail, or none.
-	writer       []int32
-	intermediate []bool
-	committed    []int32
 	// `distinct` counts the different elements at the beginning of a key's
 	// longest list: the n-th number is for the first n elements. It holds only
 	// keys whose longest list contains an element twice.
 	distinct map[int32][]int32
-	// `unobserved` lists the appends whose elements no read returned, grouped
-	// by key. The list omits the appends of failed transactions.
-	unobserved []pending
-	from       []int32 // by key: the position of its first append in unobserved
-	// For each key, `failed` gives the first version whose transaction failed,
-	// and `garbage` gives the first version that nobody wrote. If there is no
-	// such version, the entry is the constant `none`.
-	failed, garbage []int32
-	// `backward` lists pairs of appends by one transaction, if a list contains
-	// the two elements in the opposite order.
-	backward []reordered
-	// `headless` lists appends whose element was read without an earlier
-	// element of the same transaction.
-	headless []headlessAppend
-	// `elsewhere` holds the writers of elements that occur only in odd lists. A
-	// list is odd if it is not the beginning of the longest list of its key.
-	elsewhere map[element]int32
+	// `unobserved` has, for each key, the elements that no read returned, in the order of
+	// the log. It omits those of failed transactions.
+	unobserved graph.Rows[element]
+	failed     []int32 // by key: the first version whose transaction failed, or none
+	// `backward` and `headless` list pairs of appends by one transaction. The longest list
+	// has the later element before the earlier one, or without it.
+	backward, headless []twoAppends
 }
 
-// pending is an append whose element no read returned.
-type pending struct {
-	key, txn int32
-	value    txnlog.Value
-}
-
-// reordered is a pair of versions that one transaction wrote. The transaction
-// wrote the version `earlier` first. But in the list, this version comes after
-// the version `later`.
-type reordered struct{ key, txn, earlier, later int32 }
-
-// headlessAppend is a version that was read without the element `missing`. The
-// same transaction had appended this element earlier.
-type headlessAppend struct {
-	key, txn, version int32
-	missing           txnlog.Value
-}
-
-type element struct {
-	key   int32
-	value txnlog.Value
-}
-
-const none = -1
+type twoAppends struct{ earlier, later int32 }
 
 func newVersions(l *txnlog.Log) *versions {
 	n := len(l.Keys)
-	x := &versions{
-		l: l, order: make([][]txnlog.Value, n), first: make([]int32, n+1), place: make([]places, n),
-		failed: make([]int32, n), garbage: make([]int32, n), distinct: map[int32][]int32{}, elsewhere: map[element]int32{},
-	}
-	room := 0
-	for k := range n {
-		x.order[k] = l.Longest[k]
-		x.place[k] = newPlaces(l.Longest[k])
-		room += x.place[k].tableSize()
-	}
-	tables := make([]int32, room)
-	for k := range n {
-		tables = x.place[k].fillTable(x.order[k], tables)
-		if x.place[k].twice {
-			x.removeRepeats(int32(k))
+	x := &versions{l: l, index: infer.NewValueIndex(l), order: slices.Clone(l.Longest), first: make([]int32, n+1), distinct: map[int32][]int32{}}
+	x.elements = make([]element, 0, x.index.Writes)
+	for key := range int32(n) {
+		for _, v := range l.Longest[key] {
+			x.numberOf(key, v)
 		}
-		x.first[k+1] = x.first[k] + int32(len(x.order[k]))
-		x.failed[k], x.garbage[k] = none, none
+		if x.first[key+1] = int32(len(x.elements)); int(x.first[key+1]-x.first[key]) < len(l.Longest[key]) {
+			x.removeRepeats(key)
+		}
 	}
-	total := x.first[n]
-	x.writer, x.committed = make([]int32, total), make([]int32, total)
-	x.intermediate = make([]bool, total)
-	for i := range x.writer {
-		x.writer[i] = noWriter
-	}
+	x.eachOdd(func(_ int32, m txnlog.Mop) {
+		for _, v := range l.Odd[m.Value] {
+			e := x.numberOf(m.Key, v)
+			x.elements[e].odd = !x.isVersion(e)
+		}
+	})
 	return x
+}
+
+// eachOdd calls f with the first read of each odd list.
+func (x *versions) eachOdd(f func(mop int32, m txnlog.Mop)) {
+	done := make([]bool, len(x.l.Odd))
+	for i := 0; i < len(x.l.Mops) && len(done) > 0; i++ {
+		if m := x.l.Mops[i]; m.Fun == txnlog.Odd && !done[m.Value] {
+			done[m.Value] = true
+			f(int32(i), m)
+		}
+	}
+}
+
+// numberOf returns the number of an element. A new element gets the next one.
+func (x *versions) numberOf(key int32, v txnlog.Value) int32 {
+	e := x.index.Get(key, v)
+	if e == none {
+		e, x.elements = int32(len(x.elements)), append(x.elements, element{writer: none, mop: none})
+		x.index.Set(key, v, e)
+	}
+	return e
+}
+
+func (x *versions) elementOf(key int32, v txnlog.Value) *element {
+	return &x.elements[x.index.Get(key, v)]
+}
+
+func (x *versions) isVersion(e int32) bool { return e < x.first[len(x.l.Keys)] }
+
+func (x *versions) valueOf(key, version int32) txnlog.Value {
+	return x.order[key][version-x.first[key]]
+}
+
+func (x *versions) hasOutcome(e *element, o txnlog.Outcome) bool {
+	return e.writer != none && x.l.Txns[e.writer].Outcome == o
 }
 
 // removeRepeats removes the repeated elements from the longest list of a key.
 func (x *versions) removeRepeats(key int32) {
-	list := x.order[key]
-	seen := map[txnlog.Value]bool{}
 	var order []txnlog.Value
 	counts := []int32{0}
-	for _, v := range list {
-		if !seen[v] {
-			seen[v] = true
+	for _, v := range x.order[key] {
+		if int(x.index.Get(key, v)-x.first[key]) == len(order) {
 			order = append(order, v)
 		}
 		counts = append(counts, int32(len(order)))
 	}
 	x.order[key], x.distinct[key] = order, counts
-	x.place[key] = newPlaces(order)
-	x.place[key].fillTable(order, make([]int32, x.place[key].tableSize()))
-}
-
-// findVersion returns the version that ends with a given element. ok is false
-// if no read returned this element.
-func (x *versions) findVersion(key int32, v txnlog.Value) (int32, bool) {
-	at, ok := x.place[key].findPosition(v)
-	return x.first[key] + at, ok
 }
 
 // findWriters finds the transaction that appended each element.
 func (x *versions) findWriters() error {
-	odd := x.oddElements()
-	var lost []pending
-	last := make([]int32, len(x.l.Keys)) // by key: 1 + the last version that the current transaction wrote
-	for t := range x.l.Txns {
-		mops := x.l.MopsOf(int32(t))
-		for _, m := range mops {
+	// latest has the last element that a transaction appended to a key, and its last
+	// append whose element is no version.
+	type latest struct{ txn, element, unseen int32 }
+	keys := slices.Repeat([]latest{{txn: none}}, len(x.l.Keys))
+	var unobserved []int32
+	for t := range int32(len(x.l.Txns)) {
+		for mop := x.l.Txns[t].First; mop < x.l.Txns[t].Last; mop++ {
+			m := x.l.Mops[mop]
 			if m.Fun == txnlog.Write || m.Fun == txnlog.Read && m.Value != txnlog.Nil {
-				return fmt.Errorf("event %d: not a transaction on lists: it reads or writes a register", x.eventIndex(int32(t)))
+				return fmt.Errorf("event %d: not a transaction on lists: it reads or writes a register", x.eventIndex(t))
 			}
 			if m.Fun != txnlog.Append {
 				continue
 			}
-			before := last[m.Key] - 1
-			if before >= 0 {
-				x.intermediate[before] = true
-				last[m.Key] = 0
+			n := x.numberOf(m.Key, m.Value)
+			e, last := &x.elements[n], &keys[m.Key]
+			if e.writer != none {
+				return fmt.Errorf("%s was appended to key %s twice, at events %d and %d: nothing follows from reading it",
+					x.l.FormatValue(m.Value), x.l.Keys[m.Key], x.eventIndex(e.writer), x.eventIndex(t))
 			}
-			v, seen := x.findVersion(m.Key, m.Value)
-			if !seen {
-				lost = append(lost, pending{m.Key, int32(t), m.Value})
-				continue
+			e.writer, e.mop = t, mop
+			if last.txn != t {
+				*last = latest{t, n, none}
+			} else if x.elements[last.element].intermediate = true; n < last.element && x.isVersion(last.element) {
+				x.backward = append(x.backward, twoAppends{x.elements[last.element].mop, mop})
 			}
-			for i := len(lost) - 1; i >= 0 && lost[i].txn == int32(t); i-- {
-				if lost[i].key == m.Key {
-					x.headless = append(x.headless, headlessAppend{m.Key, int32(t), v, lost[i].value})
-					break
+			switch last.element = n; {
+			case !x.isVersion(n):
+				if last.unseen = mop; !e.odd && !x.hasOutcome(e, txnlog.Fail) {
+					unobserved = append(unobserved, n)
 				}
+			case last.unseen != none:
+				x.headless = append(x.headless, twoAppends{last.unseen, mop})
 			}
-			if x.writer[v] != noWriter {
-				return x.appendedTwiceError(m, x.writer[v], int32(t))
-			}
-			if v < before {
-				x.backward = append(x.backward, reordered{m.Key, int32(t), before, v})
-			}
-			x.writer[v] = int32(t)
-			last[m.Key] = v + 1
-		}
-		for _, m := range mops {
-			last[m.Key] = 0
 		}
 	}
-	return x.sortUnobserved(lost, odd)
+	x.unobserved = graph.NewRows(len(keys), func(add func(int32, element)) {
+		for _, n := range unobserved {
+			add(x.l.Mops[x.elements[n].mop].Key, x.elements[n])
+		}
+	})
+	return nil
 }
 
 func (x *versions) eventIndex(t int32) int32 {
@@ -229,150 +192,55 @@ func (x *versions) eventIndex(t int32) int32 {
 	return x.l.Txns[t].InvokeIndex
 }
 
-func (x *versions) appendedTwiceError(m txnlog.Mop, a, b int32) error {
-	return fmt.Errorf("%s was appended to key %s twice, at events %d and %d: nothing follows from reading it",
-		x.l.FormatValue(m.Value), x.l.Keys[m.Key], x.eventIndex(a), x.eventIndex(b))
-}
-
-// oddElements returns the elements that occur only in odd lists.
-func (x *versions) oddElements() map[element]bool {
-	if len(x.l.Odd) == 0 {
-		return nil
-	}
-	odd := map[element]bool{}
-	for _, m := range x.l.Mops {
-		if m.Fun != txnlog.Odd {
-			continue
-		}
-		for _, v := range x.l.Odd[m.Value] {
-			if _, seen := x.findVersion(m.Key, v); !seen {
-				odd[element{m.Key, v}] = true
-			}
-		}
-	}
-	return odd
-}
-
-// sortUnobserved fills in x.unobserved. `lost` lists the appends whose elements
-// are not in the longest lists. If such an element is in an odd list, its
-// append goes to x.elsewhere instead.
-func (x *versions) sortUnobserved(lost []pending, odd map[element]bool) error {
-	x.from = make([]int32, len(x.l.Keys)+1)
-	for _, p := range lost {
-		x.from[p.key+1]++
-	}
-	for k := range x.l.Keys {
-		x.from[k+1] += x.from[k]
-	}
-	sorted := make([]pending, len(lost))
-	at := append([]int32(nil), x.from...)
-	for _, p := range lost {
-		sorted[at[p.key]] = p
-		at[p.key]++
-	}
-	x.unobserved = sorted[:0]
-	seen := map[txnlog.Value]int32{}
-	begin := int32(0)
-	for k := range x.l.Keys {
-		end := x.from[k+1]
-		for _, p := range sorted[begin:end] {
-			if other, twice := seen[p.value]; twice {
-				return x.appendedTwiceError(txnlog.Mop{Key: p.key, Value: p.value}, other, p.txn)
-			}
-			if end-begin > 1 {
-				seen[p.value] = p.txn
-			}
-			switch {
-			case odd[element{p.key, p.value}]:
-				x.elsewhere[element{p.key, p.value}] = p.txn
-			case x.l.Txns[p.txn].Outcome != txnlog.Fail:
-				x.unobserved = append(x.unobserved, p)
-			}
-		}
-		clear(seen)
-		begin = end
-		x.from[k+1] = int32(len(x.unobserved))
-	}
-	return nil
-}
-
-// pendingOf returns the appends to a list whose elements are in no read.
-func (x *versions) pendingOf(key int32) []pending { return x.unobserved[x.from[key]:x.from[key+1]] }
-
-// findCommitted fills in the fields `committed`, `failed` and `garbage`.
+// findCommitted fills in the fields `committed` and `failed`.
 func (x *versions) findCommitted() {
+	x.failed = slices.Repeat([]int32{none}, len(x.order))
 	for k := range x.order {
 		last := int32(none)
 		for v := x.first[k]; v < x.first[k+1]; v++ {
-			switch w := x.writer[v]; {
-			case w == noWriter:
-				if x.garbage[k] == none {
-					x.garbage[k] = v
-				}
-			case x.l.Txns[w].Outcome == txnlog.Fail:
-				if x.failed[k] == none {
-					x.failed[k] = v
-				}
-			default:
+			e := &x.elements[v]
+			if failed := x.hasOutcome(e, txnlog.Fail); failed && x.failed[k] == none {
+				x.failed[k] = v
+			} else if !failed && e.writer != none {
 				last = v
 			}
-			x.committed[v] = last
+			e.committed = last
 		}
 	}
 }
 
-// countSeen returns the number of versions of the list that a read saw. The
-// read must not have returned an odd list.
-func (x *versions) countSeen(m txnlog.Mop) int32 {
+// endOf returns the first version that a read did not see, or the first one of the next
+// key. The read must not have returned an odd list.
+func (x *versions) endOf(m txnlog.Mop) int32 {
 	if counts, twice := x.distinct[m.Key]; twice {
-		return counts[m.Value]
+		return x.first[m.Key] + counts[m.Value]
 	}
-	return int32(m.Value)
+	return x.first[m.Key] + int32(m.Value)
 }
 
-// lastSeen returns the last version that a read saw and whose transaction did
-// not fail, or none.
-func (x *versions) lastSeen(m txnlog.Mop) int32 {
-	n := x.countSeen(m)
-	if n == 0 {
+// committedBefore returns the last version of a key before v whose transaction did not
+// fail, or none.
+func (x *versions) committedBefore(key, v int32) int32 {
+	if v == x.first[key] {
 		return none
 	}
-	return x.committed[x.first[m.Key]+n-1]
+	return x.elements[v-1].committed
 }
 
-// firstUnseen returns the first version that a read did not see and whose
-// transaction did not fail, or none.
-func (x *versions) firstUnseen(m txnlog.Mop) int32 {
-	return x.nextFrom(m.Key, x.first[m.Key]+x.countSeen(m))
-}
-
-func (x *versions) nextFrom(key, v int32) int32 {
+// committedFrom is like committedBefore, for the first such version from v on.
+func (x *versions) committedFrom(key, v int32) int32 {
 	for ; v < x.first[key+1]; v++ {
-		if x.committed[v] == v {
+		if x.elements[v].committed == v {
 			return v
 		}
 	}
 	return none
 }
 
-// oddWriter returns the transaction that appended the last element of an odd
-// list. If this transaction failed, it returns noWriter.
-func (x *versions) oddWriter(m txnlog.Mop) int32 {
-	list := x.l.Odd[m.Value]
-	w := x.writerOf(m.Key, list[len(list)-1])
-	if w != noWriter && x.l.Txns[w].Outcome == txnlog.Fail {
-		return noWriter
+// lastElement returns the last element of a list, or Nil.
+func lastElement(list []txnlog.Value) txnlog.Value {
+	if len(list) == 0 {
+		return txnlog.Nil
 	}
-	return w
-}
-
-// writerOf returns the transaction that appended an element, or noWriter.
-func (x *versions) writerOf(key int32, v txnlog.Value) int32 {
-	if at, seen := x.findVersion(key, v); seen {
-		return x.writer[at]
-	}
-	if w, there := x.elsewhere[element{key, v}]; there {
-		return w
-	}
-	return noWriter
+	return list[len(list)-1]
 }

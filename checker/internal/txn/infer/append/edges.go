@@ -4,6 +4,7 @@ import (
 	"sort"
 
 	"github.com/capstan-dev/capstan/checker/internal/txn/graph"
+	"github.com/capstan-dev/capstan/checker/internal/txn/infer"
 	"github.com/capstan-dev/capstan/checker/internal/txn/txnlog"
 )
 
@@ -27,9 +28,8 @@ type tailBarriers struct{ before, after int32 }
 // are added one by one, without barriers.
 const fewAppends = 8
 
-// findEdges returns the dependencies, and the number of barriers.
-func (x *versions) findEdges() ([]graph.Edge, int) {
-	d := dependencies{versions: x, edges: make([]graph.Edge, 0, len(x.writer)+len(x.l.Mops)), tails: map[int32]tailBarriers{}, agreed: x.agreedPrefixes()}
+func (x *versions) findEdges() infer.Dependencies {
+	d := dependencies{versions: x, edges: make([]graph.Edge, 0, len(x.elements)+len(x.l.Mops)), tails: map[int32]tailBarriers{}, agreed: x.agreedPrefixes()}
 	for k := range x.order {
 		d.addWrites(int32(k))
 	}
@@ -42,42 +42,30 @@ func (x *versions) findEdges() ([]graph.Edge, int) {
 			case txnlog.List:
 				d.addRead(int32(t), m)
 			case txnlog.Odd:
-				if w := x.oddWriter(m); w != noWriter {
-					d.addEdge(w, int32(t), graph.WR)
+				if e := x.elementOf(m.Key, lastElement(x.l.Odd[m.Value])); !x.hasOutcome(e, txnlog.Fail) {
+					d.addEdge(e.writer, int32(t), graph.WR)
 				}
 			}
 		}
 	}
-	return d.edges, int(d.barriers)
+	return infer.Dependencies{Edges: d.edges, Barriers: int(d.barriers)}
 }
 
 func (d *dependencies) addEdge(from, to int32, c graph.Class) {
-	if from != to {
+	if from != to && from != none {
 		d.edges = append(d.edges, graph.NewEdge(from, to, c))
 	}
 }
 
-// agreedPrefixes compares all lists of each key. For each key, it returns how
-// many elements all lists have in common at their beginning. If no lists
-// contradict each other, agreedPrefixes returns nil.
+// agreedPrefixes returns, for each key, with how many elements all its lists begin.
 func (x *versions) agreedPrefixes() []int32 {
-	if len(x.l.Odd) == 0 {
-		return nil
-	}
 	out := make([]int32, len(x.order))
 	for k := range out {
-		out[k] = x.first[k+1] - x.first[k]
+		out[k] = int32(len(x.order[k]))
 	}
-	for _, m := range x.l.Mops {
-		if m.Fun != txnlog.Odd {
-			continue
-		}
-		at := int32(0)
-		for list := x.l.Odd[m.Value]; int(at) < min(len(list), int(out[m.Key])) && list[at] == x.order[m.Key][at]; {
-			at++
-		}
-		out[m.Key] = at
-	}
+	x.eachOdd(func(_ int32, m txnlog.Mop) {
+		out[m.Key] = min(out[m.Key], int32(txnlog.CommonPrefix(x.l.Odd[m.Value], x.order[m.Key])))
+	})
 	return out
 }
 
@@ -88,69 +76,62 @@ func (x *versions) agreedPrefixes() []int32 {
 // refute read uncommitted. The other models are refuted by the contradiction
 // itself.
 func (d *dependencies) addWrites(key int32) {
-	before, sure, end := int32(none), int32(none), d.first[key+1]
-	if d.agreed != nil {
-		end = d.first[key] + d.agreed[key]
+	before, sure := int32(none), int32(none) // the last writer, and the last one that succeeded
+	overwrite := func(writer int32) {
+		if d.addEdge(before, writer, graph.WW); sure != before { // the transactions in between may have been aborted
+			d.addEdge(sure, writer, graph.WW)
+		}
 	}
+	end := d.first[key] + d.agreed[key]
 	for v := d.first[key]; v < end; v++ {
-		if d.committed[v] != v {
-			continue
-		}
-		if before != none {
-			d.addEdge(d.writer[before], d.writer[v], graph.WW)
-		}
-		if sure != none && sure != before { // the transactions in between may have been aborted
-			d.addEdge(d.writer[sure], d.writer[v], graph.WW)
-		}
-		before = v
-		if d.l.Txns[d.writer[v]].Outcome == txnlog.OK {
-			sure = v
+		if e := &d.elements[v]; e.committed == v {
+			overwrite(e.writer)
+			if before = e.writer; d.hasOutcome(e, txnlog.OK) {
+				sure = before
+			}
 		}
 	}
-	if before != none && end == d.first[key+1] {
-		for _, p := range d.pendingOf(key) {
-			d.addEdge(d.writer[before], p.txn, graph.WW)
-			if sure != none && sure != before {
-				d.addEdge(d.writer[sure], p.txn, graph.WW)
-			}
+	if end == d.first[key+1] {
+		for _, e := range d.unobserved.Row(key) {
+			overwrite(e.writer)
 		}
 	}
 }
 
 // addRead adds the dependencies that a read causes.
 func (d *dependencies) addRead(t int32, m txnlog.Mop) {
-	if last := d.lastSeen(m); last != none {
-		w := d.writer[last]
+	if last := d.committedBefore(m.Key, d.endOf(m)); last != none {
+		w := d.elements[last].writer
 		if w == t {
 			return // addWrites already added the edge to the next version
 		}
 		d.addEdge(w, t, graph.WR)
 	}
-	if next := d.firstUnseen(m); next != none {
-		d.addEdge(t, d.writer[next], graph.RW)
+	if next := d.committedFrom(m.Key, d.endOf(m)); next != none {
+		d.addEdge(t, d.elements[next].writer, graph.RW)
 		return
 	}
-	unseen := d.pendingOf(m.Key)
+	unseen := d.unobserved.Row(m.Key)
 	if len(unseen) > fewAppends {
 		d.readTail(t, m.Key, unseen)
 		return
 	}
-	for _, p := range unseen {
-		d.addEdge(t, p.txn, graph.RW)
+	for _, e := range unseen {
+		d.addEdge(t, e.writer, graph.RW)
 	}
 }
 
 // readTail adds edges from transaction t to all unobserved appends of a key,
 // except to the appends of t itself. `unseen` lists these appends in the order
 // of their transactions.
-func (d *dependencies) readTail(t, key int32, unseen []pending) {
+func (d *dependencies) readTail(t, key int32, unseen []element) {
 	at, there := d.tails[key]
 	if !there {
 		at = d.newTailBarriers(unseen)
 		d.tails[key] = at
 	}
-	begin := sort.Search(len(unseen), func(i int) bool { return unseen[i].txn >= t })
-	end := sort.Search(len(unseen), func(i int) bool { return unseen[i].txn > t })
+	begin := sort.Search(len(unseen), func(i int) bool { return unseen[i].writer >= t })
+	end := sort.Search(len(unseen), func(i int) bool { return unseen[i].writer > t })
 	if begin > 0 {
 		d.addEdge(t, at.before+int32(begin)-1, graph.RW)
 	}
@@ -159,14 +140,14 @@ func (d *dependencies) readTail(t, key int32, unseen []pending) {
 	}
 }
 
-func (d *dependencies) newTailBarriers(unseen []pending) tailBarriers {
+func (d *dependencies) newTailBarriers(unseen []element) tailBarriers {
 	n := int32(len(unseen))
 	at := tailBarriers{before: int32(len(d.l.Txns)) + d.barriers}
 	at.after = at.before + n
 	d.barriers += 2 * n
-	for i, p := range unseen {
+	for i, e := range unseen {
 		before, after := at.before+int32(i), at.after+int32(i)
-		d.edges = append(d.edges, graph.NewHop(before, p.txn), graph.NewHop(after, p.txn))
+		d.edges = append(d.edges, graph.NewHop(before, e.writer), graph.NewHop(after, e.writer))
 		if i > 0 {
 			d.edges = append(d.edges, graph.NewHop(before, before-1), graph.NewHop(after-1, after))
 		}

@@ -27,61 +27,25 @@ func (x *versions) findEvidence(from, to int32, c graph.Class) infer.Evidence {
 // causesEdge reports whether operation n depends on operation m, and which
 // values show this.
 func (x *versions) causesEdge(m, n txnlog.Mop, c graph.Class) (e infer.Evidence, ok bool) {
-	e.Value, e.Next = txnlog.Nil, txnlog.Nil
-	switch c {
-	case graph.WW:
-		if m.Fun != txnlog.Append || n.Fun != txnlog.Append {
-			return e, false
-		}
-		e.Value, e.Next = m.Value, n.Value
-		v, seen := x.findVersion(m.Key, m.Value)
-		return e, seen && x.isNext(m.Key, v, n.Value)
-	case graph.WR:
-		if m.Fun != txnlog.Append || len(x.l.Elements(n)) == 0 {
-			return e, false
-		}
-		e.Value = m.Value
-		if n.Fun == txnlog.Odd {
-			list := x.l.Odd[n.Value]
-			return e, list[len(list)-1] == m.Value
-		}
-		v, seen := x.findVersion(m.Key, m.Value)
-		return e, seen && x.lastSeen(n) == v
-	case graph.RW:
-		if m.Fun != txnlog.List || n.Fun != txnlog.Append {
-			return e, false
-		}
-		if list := x.l.Elements(m); len(list) > 0 {
-			e.Value = list[len(list)-1]
-		}
-		e.Next = n.Value
-		if next := x.firstUnseen(m); next != none {
-			v, seen := x.findVersion(n.Key, n.Value)
-			return e, seen && v == next
-		}
-		return e, x.isPending(n)
+	switch {
+	case c == graph.WW && m.Fun == txnlog.Append && n.Fun == txnlog.Append:
+		v := x.index.Get(m.Key, m.Value)
+		return infer.Evidence{Value: m.Value, Next: n.Value}, x.isVersion(v) && x.elements[v].committed == v && x.isNext(v+1, n)
+	case c == graph.WR && m.Fun == txnlog.Append && n.Fun == txnlog.List:
+		return infer.Evidence{Value: m.Value, Next: txnlog.Nil}, x.committedBefore(n.Key, x.endOf(n)) == x.index.Get(m.Key, m.Value)
+	case c == graph.WR && m.Fun == txnlog.Append && n.Fun == txnlog.Odd:
+		return infer.Evidence{Value: m.Value, Next: txnlog.Nil}, lastElement(x.l.Elements(n)) == m.Value
+	case c == graph.RW && m.Fun == txnlog.List && n.Fun == txnlog.Append:
+		return infer.Evidence{Value: lastElement(x.l.Elements(m)), Next: n.Value}, x.isNext(x.endOf(m), n)
 	}
 	return e, false
 }
 
-// isNext reports whether version v is committed, and whether `next` is the next
-// committed element after v.
-func (x *versions) isNext(key, v int32, next txnlog.Value) bool {
-	if x.committed[v] != v {
-		return false
+// isNext reports whether m can have appended the first committed version from v on.
+func (x *versions) isNext(v int32, m txnlog.Mop) bool {
+	e := x.index.Get(m.Key, m.Value)
+	if next := x.committedFrom(m.Key, v); next != none {
+		return e == next
 	}
-	if after := x.nextFrom(key, v+1); after != none {
-		w, seen := x.findVersion(key, next)
-		return seen && w == after
-	}
-	return x.isPending(txnlog.Mop{Key: key, Value: next})
-}
-
-// isPending reports whether no read returned the element that m appended.
-func (x *versions) isPending(m txnlog.Mop) bool {
-	if _, seen := x.findVersion(m.Key, m.Value); seen {
-		return false
-	}
-	_, odd := x.elsewhere[element{m.Key, m.Value}]
-	return !odd
+	return !x.isVersion(e) && !x.elements[e].odd
 }

@@ -1,6 +1,8 @@
 package append
 
 import (
+	"slices"
+
 	"github.com/capstan-dev/capstan/checker/internal/txn/infer"
 	"github.com/capstan-dev/capstan/checker/internal/txn/txnlog"
 	"github.com/capstan-dev/capstan/checker/isolation"
@@ -10,194 +12,83 @@ import (
 // nobody appended, versions that follow aborted ones, and reads that contradict
 // each other.
 func (x *versions) checkLists(f *infer.Finds) {
-	for k := range x.order {
-		key := int32(k)
-		if _, twice := x.distinct[key]; twice {
-			x.reportRepeated(f, key, x.l.Longest[k], func() (int32, int32) { return x.longestReader(key) })
-		}
-		if first := x.garbage[k]; first != none {
-			for v := first; v < x.first[k+1]; v++ {
-				if x.writer[v] == noWriter {
-					at := int(v - x.first[k])
-					x.reportGarbage(f, key, x.order[k][at], func() (int32, int32) { return x.firstReader(key, at+1) })
-				}
-			}
-		}
-		if x.failed[k] != none {
-			x.dirtyUpdates(f, key)
-		}
+	for key := range int32(len(x.order)) {
+		x.checkLongest(f, key)
 	}
-	for _, b := range x.backward {
-		x.reportReordered(f, b)
+	for _, two := range x.backward {
+		x.reportMisplaced(f, two, two.earlier)
 	}
-	for _, b := range x.headless {
-		x.reportMissing(f, b)
+	for _, two := range x.headless {
+		x.reportMisplaced(f, two, two.later)
 	}
-	if len(x.l.Odd) > 0 {
-		x.oddLists(f)
-	}
-}
-
-// reportReordered reports that a list contains the appends of one transaction
-// in the wrong order.
-func (x *versions) reportReordered(f *infer.Finds, b reordered) {
-	f.Add(isolation.IncompatibleOrder, func() infer.Found {
-		first := x.first[b.key]
-		earlier, later := x.order[b.key][b.earlier-first], x.order[b.key][b.later-first]
-		reader, read := x.firstReader(b.key, int(b.earlier-first)+1)
-		return infer.Found{
-			Key: b.key, Txns: []int32{reader, b.txn}, Values: []txnlog.Value{later, earlier},
-			Mops: []int32{read, x.appendOf(b.txn, b.key, earlier)},
-		}
-	})
-}
-
-// reportMissing reports that a read returned an element of a transaction, but
-// missed an earlier element of the same transaction.
-func (x *versions) reportMissing(f *infer.Finds, b headlessAppend) {
-	f.Add(isolation.IncompatibleOrder, func() infer.Found {
-		at := b.version - x.first[b.key]
-		reader, read := x.firstReader(b.key, int(at)+1)
-		return infer.Found{
-			Key: b.key, Txns: []int32{reader, b.txn}, Values: []txnlog.Value{x.order[b.key][at], b.missing},
-			Mops: []int32{read, x.appendOf(b.txn, b.key, b.missing)},
-		}
-	})
-}
-
-// firstReader returns the first read that saw at least `least` versions of a
-// list, and its transaction. Only transactions that succeeded count.
-func (x *versions) firstReader(key int32, least int) (txn, mop int32) {
-	return x.findReader(func(m txnlog.Mop) bool { return m.Key == key && m.Fun == txnlog.List && int(x.countSeen(m)) >= least })
-}
-
-// findReader returns the first read for which `matches` returns true, and its
-// transaction. Only transactions that succeeded count.
-func (x *versions) findReader(matches func(txnlog.Mop) bool) (txn, mop int32) {
-	for t := range x.l.Txns {
-		if x.l.Txns[t].Outcome != txnlog.OK {
-			continue
-		}
-		for i, m := range x.l.MopsOf(int32(t)) {
-			if matches(m) {
-				return int32(t), x.l.Txns[t].First + int32(i)
-			}
-		}
-	}
-	return infer.None, infer.None
-}
-
-// longestReader returns the first read of the longest list of a key.
-func (x *versions) longestReader(key int32) (txn, mop int32) {
-	return x.findReader(func(m txnlog.Mop) bool {
-		return m.Key == key && m.Fun == txnlog.List && int(m.Value) == len(x.l.Longest[key])
-	})
-}
-
-func (x *versions) reportRepeated(f *infer.Finds, key int32, list []txnlog.Value, reader func() (int32, int32)) {
-	seen := map[txnlog.Value]bool{}
-	for _, v := range list {
-		if !seen[v] {
-			seen[v] = true
-			continue
-		}
-		f.Add(isolation.DuplicateElements, func() infer.Found {
-			t, m := reader()
-			return infer.Found{Key: key, Txns: []int32{t}, Mops: []int32{m}, Values: []txnlog.Value{v}}
+	garbage := map[*element]bool{}
+	x.eachOdd(func(mop int32, m txnlog.Mop) {
+		list := x.l.Odd[m.Value]
+		f.Add(isolation.IncompatibleOrder, func() infer.Found {
+			longest := x.l.Longest[m.Key]
+			at := txnlog.CommonPrefix(list, longest)
+			return infer.At(x.l, m.Key, []int32{mop, x.longestRead(m.Key)}, list[at], longest[at])
 		})
-		return
-	}
-}
-
-func (x *versions) reportGarbage(f *infer.Finds, key int32, v txnlog.Value, reader func() (int32, int32)) {
-	f.Add(isolation.GarbageRead, func() infer.Found {
-		t, m := reader()
-		return infer.Found{Key: key, Txns: []int32{t}, Mops: []int32{m}, Values: []txnlog.Value{v}}
+		x.findRepeated(f, m.Key, list, func() int32 { return mop })
+		for _, v := range list {
+			if e := x.elementOf(m.Key, v); e.odd && e.writer == none && !garbage[e] {
+				garbage[e] = true
+				f.Add(isolation.GarbageRead, func() infer.Found { return infer.At(x.l, m.Key, []int32{mop}, v) })
+			}
+		}
 	})
 }
 
-// dirtyUpdates finds versions of successful transactions that follow a version
-// of a failed transaction. Between these two versions, there are only versions
-// whose outcome is unknown.
-func (x *versions) dirtyUpdates(f *infer.Finds, key int32) {
+// checkLongest checks the longest list of a key. A dirty update is a version of a
+// successful transaction that follows one of a failed transaction. Between the two,
+// there are only versions whose outcome is unknown.
+func (x *versions) checkLongest(f *infer.Finds, key int32) {
+	if _, twice := x.distinct[key]; twice {
+		x.findRepeated(f, key, x.l.Longest[key], func() int32 { return x.longestRead(key) })
+	}
 	aborted := int32(none)
-	for v := x.failed[key]; v < x.first[key+1]; v++ {
-		w := x.writer[v]
-		if w == noWriter {
-			continue
-		}
-		switch x.l.Txns[w].Outcome {
-		case txnlog.Fail:
+	for v := x.first[key]; v < x.first[key+1]; v++ {
+		switch e := &x.elements[v]; {
+		case e.writer == none:
+			f.Add(isolation.GarbageRead, func() infer.Found { return infer.At(x.l, key, []int32{x.firstRead(key, v)}, x.valueOf(key, v)) })
+		case e.committed != v:
 			aborted = v
-		case txnlog.OK:
-			if aborted == none {
-				continue
-			}
-			from := aborted
+		case aborted != none && x.hasOutcome(e, txnlog.OK):
 			f.Add(isolation.DirtyUpdate, func() infer.Found {
-				a, b := x.order[key][from-x.first[key]], x.order[key][v-x.first[key]]
-				return infer.Found{
-					Key: key, Txns: []int32{w, x.writer[from]}, Values: []txnlog.Value{a, b},
-					Mops: []int32{x.appendOf(w, key, b), x.appendOf(x.writer[from], key, a)},
-				}
+				return infer.At(x.l, key, []int32{e.mop, x.elements[aborted].mop}, x.valueOf(key, aborted), x.valueOf(key, v))
 			})
 			aborted = none
 		}
 	}
 }
 
-// appendOf returns the micro-operation by which transaction t appended v.
-func (x *versions) appendOf(t, key int32, v txnlog.Value) int32 {
-	for i, m := range x.l.MopsOf(t) {
-		if m.Fun == txnlog.Append && m.Key == key && m.Value == v {
-			return x.l.Txns[t].First + int32(i)
-		}
-	}
-	return infer.None
-}
-
-// oddLists adds the anomalies of the lists that contradict the longest list of
-// their key. Each such list is checked only once.
-func (x *versions) oddLists(f *infer.Finds) {
-	done := make([]bool, len(x.l.Odd))
-	garbage := map[element]bool{}
-	for t := range x.l.Txns {
-		for i, m := range x.l.MopsOf(int32(t)) {
-			if m.Fun != txnlog.Odd || done[m.Value] {
-				continue
-			}
-			done[m.Value] = true
-			txn, mop := int32(t), x.l.Txns[t].First+int32(i)
-			list := x.l.Odd[m.Value]
-			x.reportIncompatible(f, m.Key, txn, mop, list)
-			x.reportRepeated(f, m.Key, list, func() (int32, int32) { return txn, mop })
-			for _, v := range list {
-				e := element{m.Key, v}
-				if _, seen := x.findVersion(m.Key, v); !seen && x.writerOf(m.Key, v) == noWriter && !garbage[e] {
-					garbage[e] = true
-					x.reportGarbage(f, m.Key, v, func() (int32, int32) { return txn, mop })
-				}
-			}
-		}
-	}
-}
-
-// reportIncompatible reports that a list contradicts the longest list of its
-// key.
-func (x *versions) reportIncompatible(f *infer.Finds, key, txn, mop int32, list []txnlog.Value) {
+// reportMisplaced reports that a list has the later of two appends, but the earlier one
+// does not come before it. `last` is the append with which such a list ends.
+func (x *versions) reportMisplaced(f *infer.Finds, two twoAppends, last int32) {
 	f.Add(isolation.IncompatibleOrder, func() infer.Found {
-		at := 0
-		longest := x.l.Longest[key]
-		for at < len(list) && at < len(longest) && list[at] == longest[at] {
-			at++
-		}
-		differ := []txnlog.Value{txnlog.Nil, txnlog.Nil}
-		for i, l := range [][]txnlog.Value{list, longest} {
-			if at < len(l) {
-				differ[i] = l[at]
-			}
-		}
-		other, otherMop := x.longestReader(key)
-		return infer.Found{Key: key, Txns: []int32{txn, other}, Mops: []int32{mop, otherMop}, Values: differ}
+		m := x.l.Mops[last]
+		read := x.firstRead(m.Key, x.index.Get(m.Key, m.Value))
+		return infer.At(x.l, m.Key, []int32{read, two.earlier}, x.l.Mops[two.later].Value, x.l.Mops[two.earlier].Value)
 	})
+}
+
+// firstRead returns the first read that saw a version.
+func (x *versions) firstRead(key, version int32) int32 {
+	return int32(slices.IndexFunc(x.l.Mops, func(m txnlog.Mop) bool { return m.Key == key && m.Fun == txnlog.List && x.endOf(m) > version }))
+}
+
+// longestRead returns the first read of the longest list of a key.
+func (x *versions) longestRead(key int32) int32 {
+	return int32(slices.Index(x.l.Mops, txnlog.Mop{Fun: txnlog.List, Key: key, Value: txnlog.Value(len(x.l.Longest[key]))}))
+}
+
+func (x *versions) findRepeated(f *infer.Finds, key int32, list []txnlog.Value, read func() int32) {
+	seen := map[txnlog.Value]bool{}
+	for _, v := range list {
+		if seen[v] {
+			f.Add(isolation.DuplicateElements, func() infer.Found { return infer.At(x.l, key, []int32{read()}, v) })
+			return
+		}
+		seen[v] = true
+	}
 }

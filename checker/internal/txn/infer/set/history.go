@@ -24,11 +24,10 @@ func (x *sets) countAnswers() (n int) {
 // with two versions: absent, and later present.
 func (x *sets) decideInput() decide.History {
 	h := decide.History{Txns: len(x.log.Txns), Keys: len(x.added)}
-	happened := x.committedTxns()
 	version := make([]int32, len(x.added))
 	for n, a := range x.added {
 		h.Versions = append(h.Versions, decide.Version{Key: int32(n), Writer: decide.None, Mop: infer.None})
-		if a.txn != infer.None && happened[a.txn] {
+		if a.txn != infer.None && (x.log.Txns[a.txn].Outcome == txnlog.OK || x.sees[a.txn] > 0) { // a crashed transaction took effect if somebody saw it
 			version[n] = int32(len(h.Versions))
 			h.Versions = append(h.Versions, decide.Version{Key: int32(n), Writer: a.txn, Mop: a.mop})
 		}
@@ -44,7 +43,7 @@ func (x *sets) decideInput() decide.History {
 			}
 			x.reads++
 			for _, v := range x.log.Elements(m) {
-				x.read[x.numbers[element{m.Key, v}]] = x.reads
+				x.read[x.numbers.Get(m.Key, v)] = x.reads
 			}
 			for _, n := range x.adds[m.Key] {
 				if version[n] == 0 || x.added[n].txn == int32(t) {
@@ -59,25 +58,4 @@ func (x *sets) decideInput() decide.History {
 		}
 	}
 	return h
-}
-
-// committedTxns reports, for each transaction, whether it took effect. A
-// transaction of unknown outcome took effect if somebody saw one of its
-// elements.
-func (x *sets) committedTxns() []bool {
-	out := make([]bool, len(x.log.Txns))
-	for t := range x.log.Txns {
-		if x.log.Txns[t].Outcome != txnlog.OK {
-			continue
-		}
-		out[t] = true
-		for _, m := range x.log.MopsOf(int32(t)) {
-			for _, v := range x.log.Elements(m) {
-				if w := x.added[x.numbers[element{m.Key, v}]].txn; w != infer.None && x.log.Txns[w].Outcome == txnlog.Info {
-					out[w] = true
-				}
-			}
-		}
-	}
-	return out
 }

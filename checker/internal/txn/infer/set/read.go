@@ -24,9 +24,9 @@ func (x *sets) checkRead(t, mop int32) {
 	m := x.log.Mops[mop]
 	x.reads++
 	for _, v := range x.log.Elements(m) {
-		n := x.numbers[element{m.Key, v}]
+		n := x.numbers.Get(m.Key, v)
 		if x.read[n] == x.reads {
-			x.addFinding(isolation.DuplicateElements, t, mop, infer.None, n)
+			x.addFinding(isolation.DuplicateElements, n, mop)
 			continue
 		}
 		x.read[n] = x.reads
@@ -45,12 +45,12 @@ func (x *sets) sawElement(t, mop, n int32) {
 	a := &x.added[n]
 	switch {
 	case a.txn == infer.None:
-		x.addFinding(isolation.GarbageRead, t, mop, infer.None, n)
+		x.addFinding(isolation.GarbageRead, n, mop)
 	case a.txn == t && a.mop > mop:
-		x.addFinding(isolation.FutureRead, t, mop, t, n)
+		x.addFinding(isolation.FutureRead, n, mop, a.mop)
 	case a.txn == t:
 	case x.log.Txns[a.txn].Outcome == txnlog.Fail:
-		x.addFinding(isolation.G1a, t, mop, a.txn, n)
+		x.addFinding(isolation.G1a, n, mop, a.mop)
 	default:
 		x.part[a.txn] = x.reads
 		if x.sees[a.txn] != t+1 {
@@ -70,7 +70,7 @@ func (x *sets) missedElement(t, mop, n int32) {
 	}
 	if x.part[a.txn] == x.reads {
 		x.part[a.txn] = 0 // report it only once
-		x.addFinding(isolation.G1b, t, mop, a.txn, n)
+		x.addFinding(isolation.G1b, n, mop, a.mop)
 	}
 	if x.misses[a.txn] == t+1 {
 		return
@@ -84,17 +84,10 @@ func (x *sets) missedElement(t, mop, n int32) {
 	x.depends.Edges = append(x.depends.Edges, graph.NewEdge(t, a.txn, graph.RW))
 }
 
-// addFinding adds an anomaly about an element that a read returned, or should
-// have returned. `other` is the transaction that added the element, or None.
-func (x *sets) addFinding(kind string, t, mop, other, n int32) {
-	x.out.Found.Add(kind, func() infer.Found {
-		a := x.added[n]
-		f := infer.Found{Key: a.key, Txns: []int32{t}, Mops: []int32{mop}, Values: []txnlog.Value{a.value}}
-		if other != infer.None {
-			f.Txns, f.Mops = append(f.Txns, other), append(f.Mops, a.mop)
-		}
-		return f
-	})
+// addFinding adds an anomaly about an element that the first micro-operation returned, or
+// should have returned.
+func (x *sets) addFinding(kind string, n int32, mops ...int32) {
+	x.out.Found.Add(kind, func() infer.Found { return infer.At(x.log, x.added[n].key, mops, x.added[n].value) })
 }
 
 // checkInternal compares a read with the earlier operations of its transaction.
@@ -102,54 +95,35 @@ func (x *sets) addFinding(kind string, t, mop, other, n int32) {
 // read of the set, and those that the transaction added since then.
 func (x *sets) checkInternal(t, mop int32) {
 	m := x.log.Mops[mop]
-	want, last := x.expectedElements(t, mop)
-	for _, w := range want {
-		x.before[w.element] = x.reads
-		if x.read[w.element] != x.reads {
-			x.reportInternal(t, mop, w)
-			return
+	for at := mop - 1; at >= x.log.Txns[t].First; at-- {
+		earlier := x.log.Mops[at]
+		if earlier.Key != m.Key {
+			continue
 		}
-	}
-	if last == infer.None {
+		want := x.log.Elements(earlier)
+		if earlier.Fun == txnlog.Add {
+			want = []txnlog.Value{earlier.Value}
+		}
+		for _, v := range want {
+			n := x.numbers.Get(m.Key, v)
+			if x.before[n] = x.reads; x.read[n] != x.reads {
+				x.reportInternal(n, mop, at)
+				return
+			}
+		}
+		if earlier.Fun == txnlog.Add {
+			continue
+		}
+		got := x.log.Elements(m)
+		if i := slices.IndexFunc(got, func(v txnlog.Value) bool { return x.before[x.numbers.Get(m.Key, v)] != x.reads }); i >= 0 {
+			x.reportInternal(x.numbers.Get(m.Key, got[i]), mop, at)
+		}
 		return
 	}
-	for _, v := range x.log.Elements(m) {
-		if n := x.numbers[element{m.Key, v}]; x.before[n] != x.reads {
-			x.reportInternal(t, mop, expectation{n, last})
-			return
-		}
-	}
 }
 
-// expectation is an element that a read must return. The reason is an earlier
-// micro-operation of the same transaction.
-type expectation struct{ element, mop int32 }
-
-// expectedElements returns the elements that a read must return because of
-// earlier operations of its transaction. `last` is the previous read of the
-// set, or None.
-func (x *sets) expectedElements(t, mop int32) (want []expectation, last int32) {
-	for at := mop - 1; at >= x.log.Txns[t].First; at-- {
-		m := x.log.Mops[at]
-		switch {
-		case m.Key != x.log.Mops[mop].Key:
-		case m.Fun == txnlog.Add:
-			want = append(want, expectation{x.numbers[element{m.Key, m.Value}], at})
-		default:
-			for _, v := range x.log.Elements(m) {
-				want = append(want, expectation{x.numbers[element{m.Key, v}], at})
-			}
-			return want, at
-		}
-	}
-	return want, infer.None
-}
-
-func (x *sets) reportInternal(t, mop int32, e expectation) {
-	x.out.Found.Add(isolation.Internal, func() infer.Found {
-		a := x.added[e.element]
-		return infer.Found{Key: a.key, Txns: []int32{t, t}, Mops: []int32{mop, e.mop}, Values: []txnlog.Value{a.value, txnlog.Nil}}
-	})
+func (x *sets) reportInternal(n int32, mops ...int32) {
+	x.out.Found.Add(isolation.Internal, func() infer.Found { return infer.At(x.log, x.added[n].key, mops, x.added[n].value, txnlog.Nil) })
 }
 
 // findEvidence returns the reason why `to` depends on `from`.
@@ -157,39 +131,14 @@ func (x *sets) findEvidence(from, to int32, c graph.Class) infer.Evidence {
 	a, b := &x.log.Txns[from], &x.log.Txns[to]
 	for i := a.First; i < a.Last; i++ {
 		for j := b.First; j < b.Last; j++ {
-			e := infer.Evidence{Key: x.log.Mops[i].Key, FromMop: i, ToMop: j, Value: txnlog.Nil, Next: txnlog.Nil}
-			switch c {
-			case graph.WR:
-				if e.Value = x.log.Mops[i].Value; x.readHas(j, i) == yes {
-					return e
-				}
-			case graph.RW:
-				if e.Next = x.log.Mops[j].Value; x.readHas(i, j) == no {
-					return e
-				}
+			switch m, n := x.log.Mops[i], x.log.Mops[j]; {
+			case m.Key != n.Key:
+			case c == graph.WR && m.Fun == txnlog.Add && slices.Contains(x.log.Elements(n), m.Value):
+				return infer.Evidence{Key: m.Key, FromMop: i, ToMop: j, Value: m.Value, Next: txnlog.Nil}
+			case c == graph.RW && m.Fun == txnlog.Set && n.Fun == txnlog.Add && !slices.Contains(x.log.Elements(m), n.Value):
+				return infer.Evidence{Key: m.Key, FromMop: i, ToMop: j, Value: txnlog.Nil, Next: n.Value}
 			}
 		}
 	}
 	return infer.NoEvidence()
-}
-
-type answer uint8
-
-// An answer says whether a read returned an element. `different` means that the
-// two operations are on different sets, or are not a read and an add.
-const (
-	different answer = iota
-	yes
-	no
-)
-
-func (x *sets) readHas(read, add int32) answer {
-	r, a := x.log.Mops[read], x.log.Mops[add]
-	switch {
-	case r.Fun != txnlog.Set || a.Fun != txnlog.Add || r.Key != a.Key:
-		return different
-	case slices.Contains(x.log.Elements(r), a.Value):
-		return yes
-	}
-	return no
 }

@@ -20,7 +20,7 @@ import (
 // element was added to a set twice, because then it is unclear which add a read
 // saw.
 func Infer(l *txnlog.Log) (*infer.Inference, error) {
-	x := &sets{log: l, adds: make([][]int32, len(l.Keys)), numbers: map[element]int32{}}
+	x := &sets{log: l, adds: make([][]int32, len(l.Keys)), numbers: infer.NewValueIndex(l)}
 	if err := x.findElements(); err != nil {
 		return nil, err
 	}
@@ -45,23 +45,18 @@ func Infer(l *txnlog.Log) (*infer.Inference, error) {
 	return &x.out, nil
 }
 
-// element is a value, together with the key of the set that contains it.
-type element struct {
-	key   int32
-	value txnlog.Value
-}
-
 // The type `add` is an element with the transaction and the micro-operation
 // that added it. If nobody added the element, txn and mop are None.
 type add struct {
-	element
+	key      int32
+	value    txnlog.Value
 	txn, mop int32
 }
 
 // The type `sets` holds all elements, and what the reads say about them.
 type sets struct {
 	log     *txnlog.Log
-	numbers map[element]int32
+	numbers *infer.ValueIndex
 	added   []add     // by element
 	adds    [][]int32 // by key: the elements that somebody added
 	out     infer.Inference
@@ -83,12 +78,11 @@ type sets struct {
 
 // numberOf returns the number of an element. If the element has no number yet,
 // it gets the next one.
-func (x *sets) numberOf(e element) int32 {
-	n, known := x.numbers[e]
-	if !known {
-		n = int32(len(x.added))
-		x.numbers[e] = n
-		x.added = append(x.added, add{e, infer.None, infer.None})
+func (x *sets) numberOf(key int32, v txnlog.Value) int32 {
+	n := x.numbers.Get(key, v)
+	if n == infer.None {
+		n, x.added = int32(len(x.added)), append(x.added, add{key, v, infer.None, infer.None})
+		x.numbers.Set(key, v, n)
 	}
 	return n
 }
@@ -101,7 +95,7 @@ func (x *sets) findElements() error {
 			switch m.Fun {
 			case txnlog.Set, txnlog.Blind:
 			case txnlog.Add:
-				n := x.numberOf(element{m.Key, m.Value})
+				n := x.numberOf(m.Key, m.Value)
 				a := &x.added[n]
 				if a.txn != infer.None {
 					return fmt.Errorf("%s was added to key %s twice, by %s and %s: nothing follows from reading it",
@@ -116,7 +110,7 @@ func (x *sets) findElements() error {
 	}
 	for _, m := range x.log.Mops {
 		for _, v := range x.log.Elements(m) {
-			x.numberOf(element{m.Key, v})
+			x.numberOf(m.Key, v)
 		}
 	}
 	return nil
