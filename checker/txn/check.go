@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -38,9 +39,7 @@ func Check(ctx context.Context, l *txnlog.Log, inf Infer, model string) (*Outcom
 	if err != nil {
 		return nil, err
 	}
-	for kind, n := range found.Found.Counts {
-		out.Counts[kind] += n
-	}
+	maps.Copy(out.Counts, found.Found.Counts)
 	for i := range found.Found.All {
 		f := &found.Found.All[i]
 		out.Anomalies = append(out.Anomalies, infer.Anomaly{Kind: f.Kind, Found: f})
@@ -110,13 +109,9 @@ func (o *Outcome) addCycles(c graph.Cycles, found *infer.Inference, l *txnlog.Lo
 	for _, kind := range c.Longer {
 		o.Notes = append(o.Notes, kind+": there may be a shorter cycle than the one shown")
 	}
-	refuted := map[string]bool{}
-	v := o.refutedModels()
-	for _, m := range slices.Concat(v.Refuted, v.AlsoRefuted) {
-		refuted[m] = true
-	}
+	refuted := o.weakestRefuted()
 	for _, m := range c.Exists {
-		if !refuted[m] {
+		if !isolation.ImpliesAny(m, refuted) {
 			kind := isolation.CycleExists(m)
 			o.Counts[kind]++
 			o.Anomalies = append(o.Anomalies, infer.Anomaly{Kind: kind})
@@ -144,8 +139,7 @@ func provenCycle(cycle []graph.Step, found *infer.Inference, l *txnlog.Log) *inf
 // their form. The search for cycles may have missed these cycles, because it
 // returns only one cycle of each kind for each component.
 func (o *Outcome) addSingleCycles(g *graph.Graph, found *infer.Inference, l *txnlog.Log) {
-	v := o.refutedModels()
-	known := slices.Concat(v.Refuted, v.RefutedByForm)
+	known := o.weakestRefuted()
 	var open []string
 	for _, r := range rules() {
 		if !isolation.ImpliesAny(r.model, known) {
@@ -180,12 +174,7 @@ func certainKind(c graph.Cycle, l *txnlog.Log) string {
 
 // sortedKinds returns the kinds of the anomalies, the most severe first.
 func (o *Outcome) sortedKinds() []string {
-	var out []string
-	for kind := range o.Counts {
-		out = append(out, kind)
-	}
-	slices.SortFunc(out, bySeverity)
-	return out
+	return slices.SortedFunc(maps.Keys(o.Counts), bySeverity)
 }
 
 func bySeverity(a, b string) int {
@@ -223,4 +212,10 @@ func (o *Outcome) refutedModels() isolation.Verdict {
 	}
 	kinds := slices.DeleteFunc(o.sortedKinds(), func(kind string) bool { return proofs[kind] == o.Counts[kind] })
 	return isolation.JudgeWithForms(kinds, besides)
+}
+
+// weakestRefuted returns some models, such that each refuted model implies one of them.
+func (o *Outcome) weakestRefuted() []string {
+	v := o.refutedModels()
+	return slices.Concat(v.Refuted, v.RefutedByForm)
 }

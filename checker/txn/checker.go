@@ -26,7 +26,6 @@ import (
 type Isolation struct {
 	name, model string
 	infer       Infer
-	read        func(*history.History) (*txnlog.Log, error)
 	shrink      bool // also look for a minimal set of transactions that shows the first anomaly
 }
 
@@ -62,12 +61,7 @@ func NewRWRegister(model string, o RegisterOptions) (*Isolation, error) {
 // NewSetAdd returns a checker for transactions that read sets and add elements
 // to them.
 func NewSetAdd(model string) (*Isolation, error) {
-	c, err := newIsolation(SetAdd, model, set.Infer)
-	if err != nil {
-		return nil, err
-	}
-	c.read = txnlog.SetsFromHistory
-	return c, nil
+	return newIsolation(SetAdd, model, set.Infer)
 }
 
 func newIsolation(name, model string, inf Infer) (*Isolation, error) {
@@ -81,7 +75,7 @@ func newIsolation(name, model string, inf Infer) (*Isolation, error) {
 	if !isolation.Checked(model) {
 		return nil, fmt.Errorf("model %s cannot be checked on transactions: no anomaly of theirs refutes it; what is linearizable for single operations is strict-serializable for transactions", model)
 	}
-	return &Isolation{name: name, model: isolation.Friendly(model), infer: inf, read: txnlog.FromHistory}, nil
+	return &Isolation{name: name, model: isolation.Friendly(model), infer: inf}, nil
 }
 
 // Name returns the kind of history that the checker accepts.
@@ -89,7 +83,7 @@ func (c *Isolation) Name() string { return c.name }
 
 // Check judges a history.
 func (c *Isolation) Check(ctx context.Context, h *history.History) (checker.Result, error) {
-	l, err := c.read(h)
+	l, err := ReadLog(c.name, h)
 	if err != nil {
 		return checker.Result{}, err
 	}
@@ -157,12 +151,11 @@ type Models struct {
 
 func (c *Isolation) countFigures(o *Outcome, forbidden func(infer.Anomaly) bool) Figures {
 	list := func(s []string) []string { return append([]string{}, s...) }
-	f := Figures{
+	return Figures{
 		Model: c.model, OK: o.OK, Info: o.Info, Fail: o.Fail, AnomalyTypes: list(o.sortedKinds()), Counts: o.Counts,
 		Prohibited: forbiddenKinds(o, forbidden), Open: o.Open,
 		Models: Models{list(o.Refuted), list(o.AlsoRefuted), list(o.NotRefuted), list(o.Strongest)},
 	}
-	return f
 }
 
 // forbiddenBy returns a function that reports whether the model forbids an

@@ -119,18 +119,10 @@ func (d *decider) allowsModel(model string) bool {
 // decideModel adds a proof for each of the weakest models without an execution.
 // `open` says which dependencies were left out.
 func (o *Outcome) decideModel(d *decider, model string, open []string) {
-	refuted := func(model string) bool {
-		v := o.refutedModels()
-		return isolation.ImpliesAny(model, slices.Concat(v.Refuted, v.RefutedByForm))
-	}
+	refuted := func(model string) bool { return isolation.ImpliesAny(model, o.weakestRefuted()) }
 	if !refuted(model) && d.allowsModel(model) {
 		return
 	}
-	defer func() {
-		if !refuted(model) && !Complete(model) { // open questions about cycles matter only if the model is undecided
-			o.Open = append(o.Open, open...)
-		}
-	}()
 	late := false
 	for _, def := range listDefinitions() {
 		if !isolation.ImpliesAny(model, []string{def.name}) || refuted(def.name) {
@@ -144,10 +136,14 @@ func (o *Outcome) decideModel(d *decider, model string, open []string) {
 	}
 	switch {
 	case refuted(model):
+		return
 	case late:
 		o.Open = append(o.Open, fmt.Sprintf("the time ran out before it was decided whether %s allows an execution of this history", model))
 	default:
 		o.Notes = append(o.Notes, fmt.Sprintf("for %s, only cycles of dependencies are checked: other violations are not found", model))
+	}
+	if !Complete(model) { // open questions about cycles matter only if the model is undecided
+		o.Open = append(o.Open, open...)
 	}
 }
 
@@ -249,21 +245,17 @@ func (t translation) steps(steps []decide.Step) []infer.Step {
 	for _, s := range steps {
 		e := infer.NoEvidence()
 		if s.First != decide.None {
-			e.Key = t.keyInLog(s)
-			e.Value = t.value(s.First)
-			if s.Class == graph.WR || s.Class == graph.RW {
-				reader, mop := s.To, &e.ToMop
-				if s.Class == graph.RW {
-					reader, mop = s.From, &e.FromMop
-				}
-				*mop = t.mopInLog(reader, t.readMop(reader, s.First))
-			}
-			if s.Class != graph.RW {
-				e.FromMop = t.mopInLog(s.From, t.history.Versions[s.First].Mop)
+			e.FromMop, e.Value = t.writeOf(s.First)
+			switch s.Class {
+			case graph.WR:
+				e.ToMop = t.readOf(s.To, s.First)
+			case graph.RW:
+				e.FromMop = t.readOf(s.From, s.First)
 			}
 			if s.Second != decide.None {
-				e.ToMop, e.Next = t.mopInLog(s.To, t.history.Versions[s.Second].Mop), t.value(s.Second)
+				e.ToMop, e.Next = t.writeOf(s.Second)
 			}
+			e.Key = t.log.Mops[e.FromMop].Key
 			e.Proof = t.steps(s.Proof)
 			if t.snapshot && len(s.Proof) > 0 && s.Proof[0].Class == graph.RW {
 				e.Why = "and who writes the same key does not overlap"
@@ -274,30 +266,23 @@ func (t translation) steps(steps []decide.Step) []infer.Step {
 	return out
 }
 
-// readMop returns the micro-operation with which a transaction read a version.
-func (t translation) readMop(txn, version int32) int32 {
+// readOf returns the micro-operation with which a transaction read a version.
+func (t translation) readOf(txn, version int32) int32 {
 	reads := slices.Concat(t.history.Reads, t.history.Saw)
-	return reads[slices.IndexFunc(reads, func(r decide.Read) bool { return r.By == txn && r.Version == version })].Mop
+	return t.mopInLog(txn, reads[slices.IndexFunc(reads, func(r decide.Read) bool { return r.By == txn && r.Version == version })].Mop)
+}
+
+// writeOf returns the micro-operation that wrote a version, and its value.
+func (t translation) writeOf(version int32) (int32, txnlog.Value) {
+	v := t.history.Versions[version]
+	if v.Writer == decide.None {
+		return infer.None, txnlog.Nil
+	}
+	return t.mopInLog(v.Writer, v.Mop), t.part.Mops[v.Mop].Value
 }
 
 // mopInLog returns the position that a micro-operation of the part has in the
 // whole log.
 func (t translation) mopInLog(txn, mop int32) int32 {
 	return t.log.Txns[t.txns[txn]].First + mop - t.part.Txns[txn].First
-}
-
-func (t translation) value(version int32) txnlog.Value {
-	v := t.history.Versions[version]
-	if v.Writer == decide.None {
-		return txnlog.Nil
-	}
-	return t.part.Mops[v.Mop].Value
-}
-
-// keyInLog returns the number that the key of a step has in the whole log.
-func (t translation) keyInLog(s decide.Step) int32 {
-	if s.Class == graph.RW {
-		return t.log.Mops[t.mopInLog(s.From, t.readMop(s.From, s.First))].Key
-	}
-	return t.log.Mops[t.mopInLog(s.From, t.history.Versions[s.First].Mop)].Key
 }

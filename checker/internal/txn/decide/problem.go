@@ -200,7 +200,7 @@ func (p *problem) endOrder(o *order) []int32 {
 type question struct{ a, b int32 }
 
 // eachConsequence calls f for each edge that holds if version a came before
-// version b.
+// version b: first the one between their writers, then those from the readers of a.
 func (p *problem) eachConsequence(a, b int32, f func(edge)) {
 	first, second := p.Versions[a].Writer, p.Versions[b].Writer
 	if p.model == Prefix {

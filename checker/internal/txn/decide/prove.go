@@ -75,7 +75,7 @@ func newProver(h *History, m Model) *prover {
 	return p
 }
 
-func (p *prover) addEdge(l labelled) { p.known.Edges = append(p.known.Edges, l) }
+func (p *prover) addEdge(l ...labelled) { p.known.Edges = append(p.known.Edges, l...) }
 
 // shortestPath returns the steps of a shortest path between two vertices.
 // shortestPath uses only edges for which `use` returns true.
@@ -111,11 +111,7 @@ func anyEdge(*labelled) bool { return true }
 func (p *prover) knownCycle() []Step {
 	for _, o := range p.Order {
 		p.ordered[question{o.First, o.Second}] = true
-		for _, l := range p.consequencesOf(o.First, o.Second, nil) {
-			if p.model <= Prefix || l.Class == graph.WW {
-				p.addEdge(l)
-			}
-		}
+		p.addEdge(p.consequencesOf(o.First, o.Second, nil)...)
 	}
 	for _, l := range p.known.Edges {
 		if l.Step == nil {
@@ -139,21 +135,14 @@ func startAtTxn(cycle []Step) []Step {
 
 // consequencesOf returns the edges that hold if version a came before version
 // b. `because` is the proof that version a came before version b.
-func (p *prover) consequencesOf(a, b int32, because []Step) []labelled {
-	var out []labelled
-	first, second := p.Versions[a].Writer, p.Versions[b].Writer
-	if first != None {
-		to := p.beginOf(second)
-		if p.model == Prefix {
-			to = p.endOf(second)
+func (p *prover) consequencesOf(a, b int32, because []Step) (out []labelled) {
+	class := graph.WW
+	p.eachConsequence(a, b, func(e edge) {
+		if class == graph.RW || p.Versions[a].Writer != None {
+			out = append(out, labelled{e, &Step{p.txnOf(e.from), p.txnOf(e.to), class, a, b, because}})
 		}
-		out = append(out, labelled{edge{p.endOf(first), to}, &Step{first, second, graph.WW, a, b, because}})
-	}
-	for _, r := range p.readers.Row(a) {
-		if r != second {
-			out = append(out, labelled{edge{p.beginOf(r), p.endOf(second)}, &Step{r, second, graph.RW, a, b, because}})
-		}
-	}
+		class = graph.RW
+	})
 	return out
 }
 
@@ -162,17 +151,15 @@ func (p *prover) consequencesOf(a, b int32, because []Step) []labelled {
 // records the order of this pair. deriveOrders stops when there is a cycle, and
 // returns this cycle. If deriveOrders finds no further pair, it returns nil.
 func (p *prover) deriveOrders() (cycle []Step) {
+	derive := p.deriveOrder
+	if p.model > Prefix {
+		derive = p.deriveCommit
+	}
 	for {
 		var best *forced
 		for key := range int32(p.Keys) {
 			for _, q := range p.openPairs(key) {
-				f := p.deriveOrder(q)
-				if p.model > Prefix {
-					f = p.deriveCommit(q)
-				}
-				if f != nil && (best == nil || f.size < best.size) {
-					best = f
-				}
+				best = shorter(best, derive(q))
 			}
 		}
 		if best == nil {
@@ -193,6 +180,14 @@ type forced struct {
 }
 
 func newForced(q question, because []Step) *forced { return &forced{q, because, countSteps(because)} }
+
+// shorter returns the shorter of two proofs, which may be nil.
+func shorter(a, b *forced) *forced {
+	if a == nil || b != nil && b.size < a.size {
+		return b
+	}
+	return a
+}
 
 // countSteps returns the number of steps, including the steps in their field
 // Proof.
@@ -238,9 +233,7 @@ func (p *prover) deriveOrder(q question) (best *forced) {
 		if l.Class == graph.RW { // this edge belongs to a transaction that read version b
 			because = append(because, p.readStep(l.From, q.b))
 		}
-		if f := newForced(q, because); best == nil || f.size < best.size {
-			best = f
-		}
+		best = shorter(best, newForced(q, because))
 	}
 	return best
 }
@@ -259,9 +252,7 @@ func (p *prover) deriveCommit(q question) (best *forced) {
 	writer := p.Versions[q.a].Writer
 	for _, t := range p.readers.Row(q.b) {
 		if sees, found := p.pathSeen(t, writer); found && t != writer {
-			if f := newForced(q, append(sees, p.readStep(t, q.b))); best == nil || f.size < best.size {
-				best = f
-			}
+			best = shorter(best, newForced(q, append(sees, p.readStep(t, q.b))))
 		}
 	}
 	return best

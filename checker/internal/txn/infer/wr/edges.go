@@ -1,6 +1,7 @@
 package wr
 
 import (
+	"github.com/capstan-dev/capstan/checker/internal/txn/decide"
 	"github.com/capstan-dev/capstan/checker/internal/txn/graph"
 	"github.com/capstan-dev/capstan/checker/internal/txn/infer"
 )
@@ -36,6 +37,7 @@ func (e *edgeBuilder) keyEdges(key int32) {
 	for _, a := range e.arcs {
 		if a.from > 0 {
 			e.addAcross(a.from, a.to)
+			e.assumed = append(e.assumed, decide.Pair{First: e.met[a.from].slot, Second: e.met[a.to].slot})
 		}
 	}
 }

@@ -34,17 +34,10 @@ func (w *inference) decideInput() decide.History {
 			h.Reads = append(h.Reads, decide.Read{By: txn, Version: v, Mop: mop})
 		}
 	})
-	if !w.options.assumesOrder() {
-		return h
-	}
-	o := w.newVersionOrder()
-	for key := range int32(h.Keys) {
-		o.inferOrder(key)
-		for _, a := range o.arcs {
-			first, second := number[o.met[a.from].slot], number[o.met[a.to].slot]
-			if a.by != initial && first != infer.None && second != infer.None {
-				h.Order = append(h.Order, decide.Pair{First: first, Second: second})
-			}
+	h.Order = make([]decide.Pair, 0, len(w.assumed))
+	for _, p := range w.assumed {
+		if first, second := number[p.First], number[p.Second]; first != infer.None && second != infer.None {
+			h.Order = append(h.Order, decide.Pair{First: first, Second: second})
 		}
 	}
 	return h

@@ -54,7 +54,7 @@ type versionOrder struct {
 // transaction left this version behind.
 type met struct {
 	slot, writer int32
-	value        txnlog.Value
+	mop          int32 // a micro-operation with its value, or None for the initial version
 }
 
 func (w *inference) newVersionOrder() *versionOrder {
@@ -65,16 +65,23 @@ func (w *inference) newVersionOrder() *versionOrder {
 func (o *versionOrder) numberOf(mop int32) int32 {
 	slot := o.slots[mop]
 	if o.local[slot] == 0 {
-		o.met = append(o.met, met{slot, infer.None, o.log.Mops[mop].Value})
+		o.met = append(o.met, met{slot, infer.None, mop})
 		o.local[slot] = int32(len(o.met))
 	}
 	return o.local[slot] - 1
 }
 
+func (o *versionOrder) valueOf(version int32) txnlog.Value {
+	if version == 0 {
+		return txnlog.Nil
+	}
+	return o.log.Mops[o.met[version].mop].Value
+}
+
 // selectKey makes a key the current one. No key may be selected twice.
 func (o *versionOrder) selectKey(key int32) {
 	o.key, o.touches, o.arcs = key, o.touches[:0], o.arcs[:0]
-	o.met, o.local[key] = append(o.met[:0], met{key, infer.None, txnlog.Nil}), 1
+	o.met, o.local[key] = append(o.met[:0], met{key, infer.None, infer.None}), 1
 	for _, i := range o.byKey().Row(key) {
 		x := o.inference.touches[i]
 		o.touches = append(o.touches, x)
@@ -125,17 +132,19 @@ func (o *versionOrder) inferOrder(key int32) {
 // sortArcs sorts the arcs by their ends. Of several arcs with the same ends, it keeps
 // the first.
 func (o *versionOrder) sortArcs() {
-	from := graph.NewRows(len(o.met), func(add func(int32, arc)) {
+	byTo := graph.NewRows(len(o.met), func(add func(int32, arc)) {
 		for _, a := range o.arcs {
+			add(a.to, a)
+		}
+	})
+	byFrom := graph.NewRows(len(o.met), func(add func(int32, arc)) {
+		for _, a := range byTo.All() {
 			add(a.from, a)
 		}
 	})
 	o.arcs = o.arcs[:0]
-	for v := range int32(len(o.met)) {
-		slices.SortStableFunc(from.Row(v), func(a, b arc) int { return int(a.to - b.to) })
-		for _, a := range from.Row(v) {
-			o.addArc(a)
-		}
+	for _, a := range byFrom.All() {
+		o.addArc(a)
 	}
 }
 
@@ -159,7 +168,7 @@ func (o *versionOrder) describeCycle(cycle []arc) infer.Found {
 	}
 	for _, a := range cycle {
 		v := o.versions[o.met[a.from].slot]
-		f.Values = append(f.Values, o.met[a.from].value)
+		f.Values = append(f.Values, o.valueOf(a.from))
 		add(v.writer, v.mop)
 	}
 	f.Why = strings.Join(why, "; ")
@@ -183,8 +192,8 @@ func (o *versionOrder) txnOf(touch int32) *txnlog.Txn { return &o.log.Txns[o.tou
 // addGiven adds the order that the database reported.
 func (o *versionOrder) addGiven() {
 	number := map[string]int32{}
-	for n, v := range o.met {
-		number[o.log.FormatValue(v.value)] = int32(n)
+	for n := range int32(len(o.met)) {
+		number[o.log.FormatValue(o.valueOf(n))] = n
 	}
 	before := int32(infer.None)
 	for _, v := range o.options.Orders[o.log.Keys[o.key]] {
@@ -271,7 +280,7 @@ func (o *versionOrder) describeArc(a arc) string {
 }
 
 func (o *versionOrder) versionText(version int32) string {
-	if v := o.met[version].value; v != txnlog.Nil {
+	if v := o.valueOf(version); v != txnlog.Nil {
 		return o.log.FormatValue(v)
 	}
 	return "nil"

@@ -15,6 +15,7 @@ import (
 	"sort"
 	"sync"
 
+	"github.com/capstan-dev/capstan/checker/internal/txn/decide"
 	"github.com/capstan-dev/capstan/checker/internal/txn/graph"
 	"github.com/capstan-dev/capstan/checker/internal/txn/infer"
 	"github.com/capstan-dev/capstan/checker/internal/txn/txnlog"
@@ -61,7 +62,7 @@ func Infer(l *txnlog.Log, o Options) (*infer.Inference, error) {
 	w := &inference{logIndex: t, options: o}
 	w.byKey = sync.OnceValue(w.groupByKey)
 	dependencies := sync.OnceValue(w.dependencies)
-	if o.assumesOrder() { // this adds an anomaly if an assumption is wrong
+	if o.assumesOrder() { // this sets w.assumed, and adds an anomaly if an assumption is wrong
 		dependencies()
 	}
 	return &infer.Inference{Found: t.found, Dependencies: dependencies, Evidence: w.findEvidence, History: w.decideInput}, nil
@@ -72,6 +73,7 @@ type inference struct {
 	*logIndex
 	options Options
 	byKey   func() *graph.Rows[int32] // the touches of each key, sorted by completion
+	assumed []decide.Pair             // the order of slots that follows from the options
 }
 
 func (w *inference) groupByKey() *graph.Rows[int32] {
