@@ -94,3 +94,29 @@ func TestEachDecisionWithoutTime(t *testing.T) {
 		t.Errorf("only %d decisions without time", undecided)
 	}
 }
+
+// TestCausalOfLongerHistories compares the judge with the vector clocks, for histories that are
+// too long for brute force. Their replicas do not converge.
+func TestCausalOfLongerHistories(t *testing.T) {
+	r := rand.New(rand.NewPCG(11, 12))
+	verdicts := map[bool]int{}
+	for n := range 200 {
+		s := shape{ops: 200, processes: 3 + r.IntN(4), keys: 1 + r.IntN(6), lag: 1 + r.Int64N(50), metric: n%2 == 0, fifo: n%2 == 1, crash: .01}
+		tr, err := newTrace(simulateStore(r, s))
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, err := judgeCausal(t.Context(), clocks{tr, len(tr.chains), make([]int32, len(tr.ops)*len(tr.chains))})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, core, err := tr.ask(t.Context(), tr.asTransactions(s.keys, decide.WeakCausal), decide.WeakCausal, thorough)
+		if err != nil || (core == nil) != (c.causal.count == 0) {
+			t.Fatalf("%+v: the judge found %v, %v; the clocks found %d violations", s, core, err, c.causal.count)
+		}
+		verdicts[core == nil]++
+	}
+	if verdicts[true] < 10 || verdicts[false] < 10 {
+		t.Errorf("the histories are too alike: %v", verdicts)
+	}
+}

@@ -54,3 +54,19 @@ func TestReaderWithAnUnseenAppend(t *testing.T) {
 		t.Errorf("%v: %s", res.Verdict, res.Reason)
 	}
 }
+
+// TestIntermediateReadOfARepeatedElement checks that the text names the append that was
+// overwritten, although the list ends with another element.
+func TestIntermediateReadOfARepeatedElement(t *testing.T) {
+	c, err := txn.NewListAppend("read-committed")
+	if err != nil {
+		t.Fatal(err)
+	}
+	res := checker.Run(t.Context(), c, transcript.Parse(t, `0 ok txn [["append","x",1]]
+1 ok txn [["append","x",2],["append","x",3]]
+2 ok txn [["r","x",[1,2,1]]]`))
+	at := slices.IndexFunc(res.Anomalies, func(a checker.Anomaly) bool { return a.Kind == "G1b" })
+	if at < 0 || !strings.Contains(res.Anomalies[at].Text, "append of 2, which that transaction itself overwrote") {
+		t.Errorf("%+v", res.Anomalies)
+	}
+}
