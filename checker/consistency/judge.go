@@ -14,7 +14,8 @@ import (
 var errSearch = errors.New("neither an order nor a contradiction was found within the step limit")
 
 // asTransactions returns each operation as a transaction of one step. The model
-// sequential is then decide.Serial, and causal-convergence is decide.Causal.
+// sequential is then decide.Serial, causal-convergence is decide.Causal, and causal is
+// decide.WeakCausal.
 func (t *trace) asTransactions(keys int, m decide.Model) *decide.History {
 	n := int32(len(t.ops))
 	h := &decide.History{Txns: int(n), Keys: keys, Known: make([]txngraph.Edge, 0, n)}
@@ -30,7 +31,7 @@ func (t *trace) asTransactions(keys int, m decide.Model) *decide.History {
 	}
 	for i := range n {
 		if p := t.prev[i]; p >= 0 {
-			h.Known = append(h.Known, txngraph.Edge{From: p, Head: txngraph.NewHead(i, txngraph.Process)})
+			h.Known = append(h.Known, txngraph.NewEdge(p, i, txngraph.Process))
 		}
 		switch w := t.writerOf[i]; {
 		case t.ops[i].Crashed && m != decide.Serial:
@@ -119,7 +120,8 @@ func (c *classifier) sequentialBriefly() (core []int32) {
 // it. core is the result of sequentialBriefly. A cycle of inferred edges is the
 // best witness, because each of its steps has a reason.
 func (c *classifier) sequentialThoroughly(core []int32) {
-	if bad := c.sharedView().refuteSequential(c.ctx); bad != nil {
+	g := c.t.newGraph(c.t.sawValue)
+	if bad, _ := c.sharedView().refute(c.ctx, Sequential, g, c.t.chains...); bad != nil { // at a limit, the judge goes on
 		c.markRefuted(*bad, 1)
 		return
 	}
@@ -182,10 +184,7 @@ func (t *trace) selfContained(core []int32) []int32 {
 // sequential. The order must contain each operation once and agree with program
 // order, and each read must return the latest write.
 func (t *trace) verifyOrder(order []int32, keys int) error {
-	now := make([]int32, keys)
-	for k := range now {
-		now[k] = initial
-	}
+	now := slices.Repeat([]int32{initial}, keys)
 	done := make([]bool, len(t.ops))
 	for at, i := range order {
 		o := &t.ops[i]

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -38,27 +39,12 @@ func Check(ctx context.Context, l *txnlog.Log, inf Infer, model string) (*Outcom
 	if err != nil {
 		return nil, err
 	}
-	for kind, n := range found.Found.Counts {
-		out.Counts[kind] += n
-	}
+	maps.Copy(out.Counts, found.Found.Counts)
 	for i := range found.Found.All {
 		f := &found.Found.All[i]
 		out.Anomalies = append(out.Anomalies, infer.Anomaly{Kind: f.Kind, Found: f})
 	}
-	var d *decider
-	if found.History != nil && model != "" && (!found.Ordered || !isSerial(model) || len(found.Dependencies().Open) > 0) {
-		d = &decider{ctx: ctx, log: l, history: sync.OnceValue(found.History), infer: inf, answers: map[string]decide.Answer{}}
-	}
-	// If the strongest model allows an execution, there are no cycles, so no
-	// search is needed.
-	if d == nil || model != isolation.StrictSerializable || len(out.Anomalies) > 0 || !d.allowsModel(model) {
-		out.searchCycles(ctx, l, found)
-	}
-	if d != nil {
-		out.decideModel(d, model, found)
-	} else if !slices.Contains(decidedByCycles(), model) {
-		out.Open = append(out.Open, found.Dependencies().Open...)
-	}
+	out.judgeOrder(ctx, l, inf, found, model)
 	out.judgeModels()
 	if l.CompletionOnly() {
 		out.Notes = append(out.Notes, "the history has no invocations, so real time order is unknown")
@@ -66,10 +52,31 @@ func Check(ctx context.Context, l *txnlog.Log, inf Infer, model string) (*Outcom
 	return out, nil
 }
 
+// judgeOrder searches for cycles, and for an execution if cycles do not decide the model.
+func (o *Outcome) judgeOrder(ctx context.Context, l *txnlog.Log, inf Infer, found *infer.Inference, model string) {
+	d := &decider{ctx: ctx, log: l, history: sync.OnceValue(found.History), infer: inf, answers: map[string]decide.Answer{}}
+	search := found.History != nil && model != "" && (!found.Ordered || !isSerial(model) || len(found.Dependencies().Open) > 0)
+	if search && model == isolation.StrictSerializable && len(o.Anomalies) == 0 && d.allowsModel(model) {
+		return // the strongest model allows no cycles
+	}
+	open := found.Dependencies().Open // found is large, and is not kept during the search for an execution
+	o.searchCycles(ctx, l, found)
+	switch {
+	case slices.Contains(decidedByCycles(), model):
+	case search:
+		o.decideModel(d, model, open)
+	default:
+		o.Open = append(o.Open, open...)
+	}
+}
+
 // searchCycles searches for cycles of dependencies, and adds those that it
 // finds to the outcome.
 func (o *Outcome) searchCycles(ctx context.Context, l *txnlog.Log, found *infer.Inference) {
 	d := found.Dependencies()
+	if !mayHaveCycle(l, d) {
+		return
+	}
 	realtime, barriers := realtimeEdges(l, len(l.Txns)+d.Barriers)
 	g := graph.New(len(l.Txns), d.Barriers+barriers, d.Edges, processEdges(l), realtime)
 	o.addCycles(graph.Search(g, graph.Options{Implied: isolation.Implied, Stop: pastDeadline(ctx)}), found, l)
@@ -102,13 +109,9 @@ func (o *Outcome) addCycles(c graph.Cycles, found *infer.Inference, l *txnlog.Lo
 	for _, kind := range c.Longer {
 		o.Notes = append(o.Notes, kind+": there may be a shorter cycle than the one shown")
 	}
-	refuted := map[string]bool{}
-	v := o.refutedModels()
-	for _, m := range slices.Concat(v.Refuted, v.AlsoRefuted) {
-		refuted[m] = true
-	}
+	refuted := o.weakestRefuted()
 	for _, m := range c.Exists {
-		if !refuted[m] {
+		if !isolation.ImpliesAny(m, refuted) {
 			kind := isolation.CycleExists(m)
 			o.Counts[kind]++
 			o.Anomalies = append(o.Anomalies, infer.Anomaly{Kind: kind})
@@ -136,8 +139,7 @@ func provenCycle(cycle []graph.Step, found *infer.Inference, l *txnlog.Log) *inf
 // their form. The search for cycles may have missed these cycles, because it
 // returns only one cycle of each kind for each component.
 func (o *Outcome) addSingleCycles(g *graph.Graph, found *infer.Inference, l *txnlog.Log) {
-	v := o.refutedModels()
-	known := slices.Concat(v.Refuted, v.RefutedByForm)
+	known := o.weakestRefuted()
 	var open []string
 	for _, r := range rules() {
 		if !isolation.ImpliesAny(r.model, known) {
@@ -172,12 +174,7 @@ func certainKind(c graph.Cycle, l *txnlog.Log) string {
 
 // sortedKinds returns the kinds of the anomalies, the most severe first.
 func (o *Outcome) sortedKinds() []string {
-	var out []string
-	for kind := range o.Counts {
-		out = append(out, kind)
-	}
-	slices.SortFunc(out, bySeverity)
-	return out
+	return slices.SortedFunc(maps.Keys(o.Counts), bySeverity)
 }
 
 func bySeverity(a, b string) int {
@@ -215,4 +212,10 @@ func (o *Outcome) refutedModels() isolation.Verdict {
 	}
 	kinds := slices.DeleteFunc(o.sortedKinds(), func(kind string) bool { return proofs[kind] == o.Counts[kind] })
 	return isolation.JudgeWithForms(kinds, besides)
+}
+
+// weakestRefuted returns some models, such that each refuted model implies one of them.
+func (o *Outcome) weakestRefuted() []string {
+	v := o.refutedModels()
+	return slices.Concat(v.Refuted, v.RefutedByForm)
 }

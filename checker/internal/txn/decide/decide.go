@@ -94,6 +94,10 @@ const (
 	// Atomic is like Causal, with one exception: if a transaction sees another
 	// one, it need not see the transactions that the other one saw.
 	Atomic
+	// WeakCausal is like Causal, but each transaction may assume its own order of
+	// the commits (Perrin, Mostefaoui and Jard, Causal consistency: beyond memory,
+	// 2016). Each transaction may have one read at most. Prove does not know this model.
+	WeakCausal
 )
 
 // Answer is the result of Decide.
@@ -123,9 +127,17 @@ func Decide(h *History, m Model, stop func() bool) Answer {
 	var out rows
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		out = newRows(p.vertices, len(edges), func(i int) (int32, int32) { return edges[i].from, edges[i].to })
+		out = graph.NewRows(p.vertices, func(add func(int32, int32)) {
+			for _, e := range edges {
+				add(e.from, e.to)
+			}
+		})
 	})
-	in := newRows(p.vertices, len(edges), func(i int) (int32, int32) { return edges[i].to, edges[i].from })
+	in := graph.NewRows(p.vertices, func(add func(int32, int32)) {
+		for _, e := range edges {
+			add(e.to, e.from)
+		}
+	})
 	hint := p.scheduleAll(in)
 	wg.Wait()
 	o, cycle := newOrder(hint, out, in)

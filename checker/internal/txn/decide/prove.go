@@ -38,8 +38,7 @@ func Prove(h *History, m Model) []Step {
 // prover holds all edges that are known to hold, each with its Step.
 type prover struct {
 	*problem
-	edges   []labelled
-	from    [][]int32         // by vertex: the edges that leave it
+	known   graph.Reasons[labelled]
 	initial []int32           // by key: its initial version
 	ordered map[question]bool // the pairs of versions whose order is known
 }
@@ -58,7 +57,7 @@ func newProver(h *History, m Model) *prover {
 			p.initial[h.Versions[v].Key] = int32(v)
 		}
 	}
-	p.from = make([][]int32, p.vertices)
+	p.known.Vertices = p.vertices
 	if !p.hasSingleMoment() {
 		for t := range int32(h.Txns) {
 			p.addEdge(labelled{edge{p.beginOf(t), p.endOf(t)}, nil})
@@ -76,37 +75,21 @@ func newProver(h *History, m Model) *prover {
 	return p
 }
 
-func (p *prover) addEdge(l labelled) {
-	p.from[l.edge.from] = append(p.from[l.edge.from], int32(len(p.edges)))
-	p.edges = append(p.edges, l)
-}
+func (p *prover) addEdge(l ...labelled) { p.known.Edges = append(p.known.Edges, l...) }
 
 // shortestPath returns the steps of a shortest path between two vertices.
 // shortestPath uses only edges for which `use` returns true.
 func (p *prover) shortestPath(from, to int32, use func(*labelled) bool) (steps []Step, found bool) {
-	by := make([]int32, p.vertices)
-	for v := range by {
-		by[v] = nothing
+	if from == to {
+		return nil, true
 	}
-	queue := []int32{from}
-	for i := 0; i < len(queue) && by[to] == nothing && from != to; i++ {
-		for _, n := range p.from[queue[i]] {
-			if l := &p.edges[n]; l.edge.to != from && by[l.edge.to] == nothing && use(l) {
-				by[l.edge.to] = n
-				queue = append(queue, l.edge.to)
-			}
+	path := p.known.Path(from, to, func(n, _ int32) bool { return use(&p.known.Edges[n]) })
+	for _, l := range path {
+		if l.Step != nil {
+			steps = append(steps, *l.Step)
 		}
 	}
-	if from != to && by[to] == nothing {
-		return nil, false
-	}
-	for v := to; v != from; v = p.edges[by[v]].edge.from {
-		if s := p.edges[by[v]].Step; s != nil {
-			steps = append(steps, *s)
-		}
-	}
-	slices.Reverse(steps)
-	return joinBarriers(steps), true
+	return joinBarriers(steps), path != nil
 }
 
 // joinBarriers joins the two steps before and after a barrier into one.
@@ -128,13 +111,9 @@ func anyEdge(*labelled) bool { return true }
 func (p *prover) knownCycle() []Step {
 	for _, o := range p.Order {
 		p.ordered[question{o.First, o.Second}] = true
-		for _, l := range p.consequencesOf(o.First, o.Second, nil) {
-			if p.model <= Prefix || l.Class == graph.WW {
-				p.addEdge(l)
-			}
-		}
+		p.addEdge(p.consequencesOf(o.First, o.Second, nil)...)
 	}
-	for _, l := range p.edges {
+	for _, l := range p.known.Edges {
 		if l.Step == nil {
 			continue
 		}
@@ -156,21 +135,14 @@ func startAtTxn(cycle []Step) []Step {
 
 // consequencesOf returns the edges that hold if version a came before version
 // b. `because` is the proof that version a came before version b.
-func (p *prover) consequencesOf(a, b int32, because []Step) []labelled {
-	var out []labelled
-	first, second := p.Versions[a].Writer, p.Versions[b].Writer
-	if first != None {
-		to := p.beginOf(second)
-		if p.model == Prefix {
-			to = p.endOf(second)
+func (p *prover) consequencesOf(a, b int32, because []Step) (out []labelled) {
+	class := graph.WW
+	p.eachConsequence(a, b, func(e edge) {
+		if class == graph.RW || p.Versions[a].Writer != None {
+			out = append(out, labelled{e, &Step{p.txnOf(e.from), p.txnOf(e.to), class, a, b, because}})
 		}
-		out = append(out, labelled{edge{p.endOf(first), to}, &Step{first, second, graph.WW, a, b, because}})
-	}
-	for _, r := range p.readers.row(a) {
-		if r != second {
-			out = append(out, labelled{edge{p.beginOf(r), p.endOf(second)}, &Step{r, second, graph.RW, a, b, because}})
-		}
-	}
+		class = graph.RW
+	})
 	return out
 }
 
@@ -179,17 +151,15 @@ func (p *prover) consequencesOf(a, b int32, because []Step) []labelled {
 // records the order of this pair. deriveOrders stops when there is a cycle, and
 // returns this cycle. If deriveOrders finds no further pair, it returns nil.
 func (p *prover) deriveOrders() (cycle []Step) {
+	derive := p.deriveOrder
+	if p.model > Prefix {
+		derive = p.deriveCommit
+	}
 	for {
 		var best *forced
 		for key := range int32(p.Keys) {
 			for _, q := range p.openPairs(key) {
-				f := p.deriveOrder(q)
-				if p.model > Prefix {
-					f = p.deriveCommit(q)
-				}
-				if f != nil && (best == nil || f.size < best.size) {
-					best = f
-				}
+				best = shorter(best, derive(q))
 			}
 		}
 		if best == nil {
@@ -211,6 +181,14 @@ type forced struct {
 
 func newForced(q question, because []Step) *forced { return &forced{q, because, countSteps(because)} }
 
+// shorter returns the shorter of two proofs, which may be nil.
+func shorter(a, b *forced) *forced {
+	if a == nil || b != nil && b.size < a.size {
+		return b
+	}
+	return a
+}
+
 // countSteps returns the number of steps, including the steps in their field
 // Proof.
 func countSteps(steps []Step) int {
@@ -224,7 +202,7 @@ func countSteps(steps []Step) int {
 // openPairs returns the pairs of versions of a key whose order is still
 // unknown.
 func (p *prover) openPairs(key int32) []question {
-	versions := p.versions.row(key)
+	versions := p.versions.Row(key)
 	var out []question
 	add := func(a, b int32) {
 		// In the weak models, two readers can require opposite orders.
@@ -255,9 +233,7 @@ func (p *prover) deriveOrder(q question) (best *forced) {
 		if l.Class == graph.RW { // this edge belongs to a transaction that read version b
 			because = append(because, p.readStep(l.From, q.b))
 		}
-		if f := newForced(q, because); best == nil || f.size < best.size {
-			best = f
-		}
+		best = shorter(best, newForced(q, because))
 	}
 	return best
 }
@@ -274,11 +250,9 @@ func (p *prover) deriveCommit(q question) (best *forced) {
 		q.a, q.b = q.b, q.a
 	}
 	writer := p.Versions[q.a].Writer
-	for _, t := range p.readers.row(q.b) {
+	for _, t := range p.readers.Row(q.b) {
 		if sees, found := p.pathSeen(t, writer); found && t != writer {
-			if f := newForced(q, append(sees, p.readStep(t, q.b))); best == nil || f.size < best.size {
-				best = f
-			}
+			best = shorter(best, newForced(q, append(sees, p.readStep(t, q.b))))
 		}
 	}
 	return best

@@ -1,8 +1,13 @@
 package decide
 
-import "slices"
+import (
+	"iter"
+	"slices"
 
-// weakSearch decides the models Causal and Atomic. In these models, a
+	"github.com/capstan-dev/capstan/checker/internal/txn/graph"
+)
+
+// weakSearch decides Causal, WeakCausal and Atomic. In these models, a
 // transaction sees some of the other transactions. If a transaction sees
 // another one, it sees all writes of the other one. For each key, a transaction
 // reads the latest version by the transactions that it sees.
@@ -13,12 +18,12 @@ import "slices"
 // needs no guesses (Biswas and Enea, On the complexity of checking
 // transactional consistency, OOPSLA 2019). weakSearch records that one
 // transaction committed before another one only if the current order
-// contradicts this.
+// contradicts this. For WeakCausal, it records nothing.
 type weakSearch struct {
 	*problem
 	o      *order
 	reads  rows    // by transaction: the versions that it read
-	sees   rows    // by transaction: the previous transaction of its session, and those whose versions it read
+	sees   rows    // by transaction: those whose versions it read
 	before []int32 // by transaction: the previous one in its session, or None
 	until  []int32 // by version: the position of the transaction that overwrote it
 	stop   func() bool
@@ -31,6 +36,9 @@ type weakSearch struct {
 	reader  []int32 // by key: the round in which `version` was set
 	seen    []int32 // by transaction: the last round that reached it
 	todo    []int32
+
+	unaware []int32 // by transaction: 1 + a transaction that it did not see, see hasSeen
+	steps   int     // the work since the last call of stop
 }
 
 // derived means that transaction `from` committed before transaction `to`.
@@ -43,27 +51,29 @@ type derived struct {
 
 func newWeak(p *problem, o *order, stop func() bool) *weakSearch {
 	w := &weakSearch{problem: p, o: o, stop: stop}
-	w.reads = newRows(p.Txns, len(p.Reads), func(i int) (int32, int32) { return p.Reads[i].By, p.Reads[i].Version })
+	w.reads = graph.NewRows(p.Txns, func(add func(int32, int32)) {
+		for _, r := range p.Reads {
+			add(r.By, r.Version)
+		}
+	})
 	w.until = make([]int32, len(p.Versions))
 	w.version, w.reader = make([]int32, p.Keys), make([]int32, p.Keys)
-	w.before, w.seen = make([]int32, p.Txns), make([]int32, p.Txns)
-	for t := range w.before {
-		w.before[t] = None
-	}
+	w.before, w.seen = slices.Repeat([]int32{None}, p.Txns), make([]int32, p.Txns)
 	for _, e := range p.Known {
 		w.before[e.Head.Vertex()] = e.From
 	}
-	seen := append(slices.Clip(p.Reads), p.Saw...)
-	w.sees = newRows(p.Txns, len(seen)+len(p.Known), func(i int) (int32, int32) {
-		if i >= len(seen) {
-			e := p.Known[i-len(seen)]
-			return e.Head.Vertex(), e.From
+	w.sees = graph.NewRows(p.Txns, func(add func(int32, int32)) {
+		for _, reads := range [][]Read{p.Reads, p.Saw} {
+			for _, r := range reads {
+				if writer := p.Versions[r.Version].Writer; writer != None {
+					add(r.By, writer)
+				}
+			}
 		}
-		if w := p.Versions[seen[i].Version].Writer; w != None {
-			return seen[i].By, w
-		}
-		return None, 0
 	})
+	if p.model == WeakCausal {
+		w.unaware = make([]int32, p.Txns)
+	}
 	return w
 }
 
@@ -75,11 +85,13 @@ func (w *weakSearch) orderCommits() result {
 		n := len(w.derived)
 		w.findOverwrites()
 		for t := range int32(w.Txns) {
-			if t&0xff == 0 && w.stop() {
-				return late
-			}
 			if !w.checkTxn(t) {
 				return impossible
+			}
+			for w.steps++; w.steps >= 0x100; w.steps -= 0x100 {
+				if w.stop() {
+					return late
+				}
 			}
 		}
 		if len(w.derived) == n {
@@ -112,7 +124,7 @@ func (w *weakSearch) findOverwrites() {
 func (w *weakSearch) checkTxn(t int32) bool {
 	w.round++
 	first := int32(w.vertices)
-	for _, v := range w.reads.row(t) {
+	for _, v := range w.reads.Row(t) {
 		x := &w.Versions[v]
 		w.version[x.Key], w.reader[x.Key] = v, w.round
 		if until := w.until[v]; until < w.o.at[t] {
@@ -131,6 +143,9 @@ func (w *weakSearch) checkTxn(t int32) bool {
 			return false
 		}
 	}
+	if w.model == WeakCausal { // the order never improves, so each read may visit the whole history
+		w.steps += len(w.todo)
+	}
 	return true
 }
 
@@ -138,17 +153,17 @@ func (w *weakSearch) checkTxn(t int32) bool {
 // itself, or a transaction that t saw. visitSeen skips transactions that
 // committed before the position `first`.
 func (w *weakSearch) visitSeen(by, t, first int32) bool {
-	for _, u := range w.sees.row(by) {
+	for u := range w.seenBy(by) {
 		if w.seen[u] == w.round || w.o.at[u] < first || !w.isVisible(u, by, t) {
 			continue
 		}
 		if !w.compareWrites(u, t) {
 			return false
 		}
-		// In both models, t sees all earlier transactions of its session. So
+		// In all models, t sees all earlier transactions of its session. So
 		// the loop follows the session to its beginning, even if t also read a
 		// version of u.
-		if w.model == Causal || w.before[by] == u {
+		if w.model != Atomic || w.before[by] == u {
 			w.seen[u] = w.round
 			w.todo = append(w.todo, u)
 		}
@@ -156,10 +171,24 @@ func (w *weakSearch) visitSeen(by, t, first int32) bool {
 	return true
 }
 
+// seenBy returns the transactions that t saw directly.
+func (w *weakSearch) seenBy(t int32) iter.Seq[int32] {
+	return func(yield func(int32) bool) {
+		for _, u := range w.sees.Row(t) {
+			if !yield(u) {
+				return
+			}
+		}
+		if w.before[t] != None {
+			yield(w.before[t])
+		}
+	}
+}
+
 // isVisible reports whether t saw transaction u, which `by` saw directly. `by`
 // is t itself, or a transaction that t saw.
 func (w *weakSearch) isVisible(u, by, t int32) bool {
-	return w.model == Causal || by == t || w.before[by] == u
+	return w.model != Atomic || by == t || w.before[by] == u
 }
 
 func (w *weakSearch) commitPosition(writer int32) int32 {
@@ -172,7 +201,7 @@ func (w *weakSearch) commitPosition(writer int32) int32 {
 // compareWrites compares the writes of transaction u with the reads of
 // transaction t, which saw u. It returns false if there is a contradiction.
 func (w *weakSearch) compareWrites(u, t int32) bool {
-	for _, v := range w.writes.row(u) {
+	for _, v := range w.writes.Row(u) {
 		key := w.Versions[v].Key
 		if w.reader[key] != w.round || w.version[key] == v {
 			continue
@@ -184,6 +213,14 @@ func (w *weakSearch) compareWrites(u, t int32) bool {
 		d := derived{edge{u, writer}, t}
 		if writer == None {
 			w.blameTxns(d)
+			return false
+		}
+		if w.model == WeakCausal {
+			if !w.hasSeen(u, writer) {
+				continue
+			}
+			w.blameTxns(d)
+			w.blameTxns(derived{edge{writer, None}, u})
 			return false
 		}
 		_, cycle, reasons := w.o.addEdge(d.edge, int32(len(w.derived)))
@@ -200,6 +237,22 @@ func (w *weakSearch) compareWrites(u, t int32) bool {
 	return true
 }
 
+// hasSeen reports whether transaction t saw another one. If it did not, the transactions
+// that it saw did not either, and hasSeen remembers them.
+func (w *weakSearch) hasSeen(t, other int32) bool {
+	for todo := []int32{t}; len(todo) > 0; todo, w.steps = todo[1:], w.steps+1 {
+		for u := range w.seenBy(todo[0]) {
+			if u == other {
+				return true
+			}
+			if w.unaware[u] != other+1 && w.o.at[u] > w.o.at[other] {
+				w.unaware[u], todo = other+1, append(todo, u)
+			}
+		}
+	}
+	return false
+}
+
 // blameTxns adds to `blamed` all transactions that prove the order d. These
 // include the transactions on the path that shows that d.by saw d.from.
 func (w *weakSearch) blameTxns(d derived) {
@@ -214,7 +267,7 @@ func (w *weakSearch) blameTxns(d derived) {
 		if by == d.from {
 			break
 		}
-		for _, u := range w.sees.row(by) {
+		for u := range w.seenBy(by) {
 			if _, there := seen[u]; !there && w.isVisible(u, by, d.by) {
 				seen[u] = by
 				w.todo = append(w.todo, u)
