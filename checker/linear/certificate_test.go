@@ -105,3 +105,21 @@ func TestWrongCertificates(t *testing.T) {
 		}
 	}
 }
+
+// TestCertificateWithNumbersAsAnswers has the form in which earlier releases assumed the
+// answer of a crashed operation on several registers.
+func TestCertificateWithNumbersAsAnswers(t *testing.T) {
+	write := raw(`[["r","x",null],["w","x",1]]`)
+	h := &history.History{Events: []history.Event{
+		{Index: 0, F: "txn", Value: write},
+		{Index: 1, Kind: history.Info, F: "txn", Value: write},
+		{Index: 2, Process: 1, F: "txn", Value: raw(`[["r","x",null]]`)},
+		{Index: 3, Process: 1, Kind: history.OK, F: "txn", Value: raw(`[["r","x",1]]`)},
+	}}
+	for order, holds := range map[string]bool{"[0,2]": true, "[2,0]": false} {
+		certificate := strings.NewReader(`{"order":` + order + `,"assumed":{"0":[0,0]}}`)
+		if _, _, err := linear.Follow(t.Context(), "multi-register", linear.Options{}, h, certificate); (err == nil) != holds {
+			t.Errorf("%s: %v", order, err)
+		}
+	}
+}

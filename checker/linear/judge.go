@@ -14,55 +14,30 @@ import (
 // objects that it decides, scripts rely on older names, such as "zones".
 const judgeName = "transaction order"
 
-type transaction = spec.Op[[]objects.Step, [][]int32]
+type transaction = spec.Op[[]objects.Step, objects.Lists]
 
 // cell is a value of a key.
 type cell struct{ key, value int32 }
 
-// judgeRegisters is judgeTransactions for operations on several registers.
-func judgeRegisters(ops []spec.Op[[]objects.Access, []int32], initial map[int32]int32, b spec.Budget) spec.Finding[[]int32] {
-	all := make([]transaction, len(ops))
-	for i, o := range ops {
-		t := transaction{In: make([]objects.Step, len(o.In)), Out: make([][]int32, len(o.In)), Call: o.Call, Return: o.Return, Crashed: o.Crashed}
-		for n, a := range o.In {
-			t.In[n] = objects.Step{Key: a.Key, Value: a.Value}
-			switch {
-			case a.Write && a.Value == initial[a.Key]:
-				return spec.Finding[[]int32]{Outcome: spec.Inapplicable, Why: "the initial value is written again"}
-			case a.Write:
-				t.In[n].Verb = objects.WriteKey
-			case n >= len(o.Out) || o.Out[n] == objects.Unknown:
-			case o.Out[n] == initial[a.Key]:
-				t.Out[n] = []int32{}
-			default:
-				t.Out[n] = o.Out[n : n+1]
-			}
-		}
-		all[i] = t
-	}
-	f := judgeTransactions(all, b)
-	return spec.Finding[[]int32]{Outcome: f.Outcome, Order: f.Order, Frontier: f.Frontier, Why: f.Why}
-}
-
 // judgeTransactions decides whether transactions are linearizable, which is the same as
 // strictly serializable. The finding is Inapplicable unless each read shows whose changes it saw.
-func judgeTransactions(ops []transaction, b spec.Budget) (f spec.Finding[[][]int32]) {
+func judgeTransactions(ops []transaction, b spec.Budget) (f spec.Finding[objects.Lists]) {
 	const bytesEach = 500 // measured, with four steps
 	if b.Bytes > 0 && int64(len(ops))*bytesEach > b.Bytes {
-		return spec.Finding[[][]int32]{Why: spec.OutOfMemory}
+		return spec.Finding[objects.Lists]{Why: spec.OutOfMemory}
 	}
 	t := translation{ops: ops, by: map[cell]int32{}, keys: map[int32]*keyVersions{}}
 	if why := t.findChanges(); why != "" {
-		return spec.Finding[[][]int32]{Outcome: spec.Inapplicable, Why: why}
+		return spec.Finding[objects.Lists]{Outcome: spec.Inapplicable, Why: why}
 	}
 	if !t.findReads() {
-		return spec.Finding[[][]int32]{Outcome: spec.Illegal, Frontier: spec.Never}
+		return spec.Finding[objects.Lists]{Outcome: spec.Illegal, Frontier: spec.Never}
 	}
 	h := t.history()
 	if b.Bytes > 0 && t.edges*16 > b.Bytes {
-		return spec.Finding[[][]int32]{Why: spec.OutOfMemory}
+		return spec.Finding[objects.Lists]{Why: spec.OutOfMemory}
 	}
-	f, _ = judge.Decide[[][]int32](h, b)
+	f, _ = judge.Decide[objects.Lists](h, b)
 	return f
 }
 
@@ -111,6 +86,9 @@ func (t *translation) findChanges() string {
 			}
 			if k.verb = cmp.Or(k.verb, s.Verb); k.verb != s.Verb {
 				return "a key is both a register and a list"
+			}
+			if s.Value == objects.Empty {
+				return "the initial value is written again"
 			}
 			if _, twice := t.by[cell{s.Key, s.Value}]; twice {
 				return "a value is set more than once"

@@ -42,7 +42,7 @@ func compareJudge[S, In, Out any](t *testing.T, m spec.Model[S, In, Out], in fun
 }
 
 func TestJudgeOfTransactions(t *testing.T) {
-	compareJudge(t, objects.Transactions(), randomSteps(4), func(r *rand.Rand, _ []objects.Step, out [][]int32) [][]int32 {
+	compareJudge(t, objects.Transactions(), randomSteps(4), func(r *rand.Rand, _ []objects.Step, out objects.Lists) objects.Lists {
 		out = slices.Clone(out)
 		n := r.IntN(len(out))
 		list := append([]int32{}, out[n]...)
@@ -62,20 +62,20 @@ func TestJudgeOfTransactions(t *testing.T) {
 }
 
 func TestJudgeOfRegisters(t *testing.T) {
-	initial := map[int32]int32{1: 99, 2: 44}
-	in := func(r *rand.Rand, i int) (all []objects.Access) {
-		for _, s := range randomSteps(3)(r, i) {
-			all = append(all, objects.Access{Write: s.Verb != objects.ReadKey, Key: s.Key, Value: s.Value})
+	in := func(r *rand.Rand, i int) []objects.Step {
+		steps := randomSteps(3)(r, i)
+		for n := range steps {
+			if steps[n].Verb = min(steps[n].Verb, objects.WriteKey); steps[n].Key == 2 && steps[n].Value == 44 {
+				steps[n].Value = objects.Empty
+			}
 		}
-		return all
+		return steps
 	}
-	compareJudge(t, objects.Registers(initial), in, func(r *rand.Rand, _ []objects.Access, out []int32) []int32 {
+	compareJudge(t, objects.Transactions(), in, func(r *rand.Rand, _ []objects.Step, out objects.Lists) objects.Lists {
 		out = slices.Clone(out)
-		out[r.IntN(len(out))] = []int32{0, 99, objects.Unknown, r.Int32N(24), r.Int32N(24)}[r.IntN(5)]
+		out[r.IntN(len(out))] = objects.Lists{{}, {99}, nil, {r.Int32N(24)}, {r.Int32N(24)}}[r.IntN(5)]
 		return out
-	}, func(ops []spec.Op[[]objects.Access, []int32], b spec.Budget) spec.Finding[[]int32] {
-		return judgeRegisters(ops, initial, b)
-	})
+	}, judgeTransactions)
 }
 
 // TestJudgeOfManyClients decides a history that is far too hard for the general search.

@@ -1,9 +1,6 @@
 package linear
 
-import (
-	"github.com/capstan-dev/capstan/checker/internal/linear/lock"
-	"github.com/capstan-dev/capstan/checker/internal/linear/objects"
-)
+import "github.com/capstan-dev/capstan/checker/internal/linear/lock"
 
 // modelKind is a model that New accepts.
 type modelKind struct {
@@ -31,9 +28,8 @@ func modelKinds() []modelKind {
 		{"counter", "add of whole numbers, read of the sum", false, openCounter},
 		{"add-and-get", "a counter whose adds return the new value", false, openAddGet},
 		{"versioned-register", "read and write of a value, answered by [version value]", true, openVersions},
-		{"stack", "push and pop; a pop of nil found nothing", false, openBox(objects.Stack, objects.PreferStack, verbs{"push": opPut, "pop": opTake}, "push", "pop")},
-		{"priority-queue", "insert of whole numbers, delete-min; nil if there is none", false,
-			openBox(objects.Priority, nil, verbs{"insert": opPut, "add": opPut, "delete-min": opTake, "poll": opTake}, "insert", "delete-min")},
+		{"stack", "push and pop; a pop of nil found nothing", false, openStack},
+		{"priority-queue", "insert of whole numbers, delete-min; nil if there is none", false, openPriorityQueue},
 		{"multi-register", "lists of reads and writes [f key value] of many registers, each list at one moment", true, openRegisters},
 		{"txn", "lists of reads, writes and appends [f key value], each list at one moment (strict serializability, for few keys)", false, openTransactions},
 		{"semaphore", "acquire and release of permits; --init is how many there are", true, openSemaphore},

@@ -3,7 +3,6 @@ package linear
 import (
 	"encoding/json"
 	"slices"
-	"strconv"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/counter"
 	"github.com/capstan-dev/capstan/checker/internal/linear/objects"
@@ -13,172 +12,114 @@ import (
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
 )
 
-// parseNumber decodes a whole number, and reports whether it is valid: the sum
-// of all numbers in a history must not overflow.
-func parseNumber(v json.RawMessage) (int64, bool) {
-	n, err := strconv.ParseInt(string(v), 10, 64)
-	const most = 1 << 40
-	return n, err == nil && n > -most && n < most
-}
-
-const aNumber = "a whole number below 2^40"
-
 // openCounter decodes the calls of a counter whose adds return nothing.
 func openCounter(k *keyCalls) (problem, error) {
-	ops, at, err := decodeCalls(k, func(c call) (in counter.In, out int64, use bool, err error) {
-		v, err := k.parseVerb(c, verbs{"add": opPut, "read": opRead}, "add", "read")
-		if err != nil || c.failed() {
-			return in, 0, false, err
-		}
-		ok := false
-		if v == opPut {
+	x := &object[int64, counter.In, int64]{model: counter.Model(), special: counter.Decide, named: "counter bounds", needs: counter.Needs}
+	return x.open(k, verbsOf("add", "read"), func(c call) (in counter.In, out int64, err error) {
+		switch {
+		case c.Invoke.F == "add":
 			in.Verb = counter.Add
-			if in.Delta, ok = parseNumber(c.in); !ok {
-				return in, 0, false, c.argumentError(aNumber)
-			}
-			return in, 0, true, nil
+			in.Delta, err = parseNumber(c.in, c.argumentError, aNumber)
+		case jsonvalue.IsNull(c.out):
+			err = errIgnored
+		default:
+			out, err = parseNumber(c.out, c.resultError, aNumber)
 		}
-		if !c.acknowledged() || jsonvalue.IsNull(c.out) {
-			return in, 0, false, nil
-		}
-		if out, ok = parseNumber(c.out); !ok {
-			return in, 0, false, c.resultError(aNumber)
-		}
-		return in, out, true, nil
+		return in, out, err
 	})
-	if err != nil {
-		return nil, err
-	}
-	return &object[int64, counter.In, int64]{
-		calls: k, model: counter.Model(), ops: ops, at: at, special: counter.Decide, named: "counter bounds", needs: counter.Needs,
-	}, nil
 }
 
 // openNumber decodes the calls of a register that holds a number.
 func openNumber(k *keyCalls) (problem, error) {
-	number := func(v json.RawMessage) (int64, bool) {
+	numberOrNone := func(v json.RawMessage, wrong func(string) error) (int64, error) {
 		if jsonvalue.IsNull(v) {
-			return objects.NoNumber, true
+			return objects.NoNumber, nil
 		}
-		return parseNumber(v)
+		return parseNumber(v, wrong, aNumber)
 	}
-	initial, ok := number(k.o.Init)
-	if !ok {
-		return nil, initError{k.model, aNumber}
-	}
-	ops, at, err := decodeCalls(k, func(c call) (in objects.NumberIn, out int64, use bool, err error) {
-		v, err := k.parseVerb(c, verbs{"write": opPut, "add": opAppend, "read": opRead}, "read", "write", "inc", "dec")
-		if err != nil || c.failed() {
-			return in, 0, false, err
-		}
-		in.Verb = map[int]objects.NumberVerb{opPut: objects.WriteNumber, opAppend: objects.AddNumber, opRead: objects.ReadNumber}[v]
-		if v != opRead {
-			if in.N, ok = number(c.in); !ok || v == opAppend && in.N == objects.NoNumber {
-				return in, 0, false, c.argumentError(aNumber)
-			}
-		}
-		if !c.acknowledged() {
-			return in, 0, v != opRead, nil
-		}
-		if out, ok = number(c.out); !ok {
-			return in, 0, false, c.resultError(aNumber)
-		}
-		if out == objects.NoNumber && (v == opAppend || k.nilSaysNothing()) {
-			out = objects.AnyNumber
-		}
-		return in, out, true, nil
-	})
+	initial, err := numberOrNone(k.o.Init, k.initError)
 	if err != nil {
 		return nil, err
 	}
-	return &object[int64, objects.NumberIn, int64]{calls: k, model: objects.Number(initial), ops: ops, at: at, needs: objects.NeedsNumber}, nil
+	x := &object[int64, objects.NumberIn, int64]{model: objects.Number(initial), needs: objects.NeedsNumber}
+	return x.open(k, verbs{[]string{"read", "write", "inc", "dec"}, []string{"add"}}, func(c call) (in objects.NumberIn, out int64, err error) {
+		switch c.Invoke.F {
+		case "write":
+			in.Verb = objects.WriteNumber
+			in.N, err = numberOrNone(c.in, c.argumentError)
+		case "add", "inc", "dec":
+			in.Verb = objects.AddNumber
+			if in.N, err = parseNumber(c.in, c.argumentError, aNumber); c.Invoke.F == "dec" {
+				in.N = -in.N
+			}
+		}
+		if err == nil {
+			out, err = numberOrNone(c.out, c.resultError)
+		}
+		if out == objects.NoNumber && (in.Verb == objects.AddNumber || k.nilSaysNothing()) {
+			out = objects.AnyNumber
+		}
+		return in, out, err
+	})
 }
 
 // openAddGet decodes the calls of a counter whose adds return the new value.
 func openAddGet(k *keyCalls) (problem, error) {
-	ops, at, err := decodeCalls(k, func(c call) (in ordered.AddIn, out ordered.AddOut, use bool, err error) {
-		v, err := k.parseVerb(c, verbs{"add": opPut, "add-and-get": opPut, "read": opRead}, "add", "add-and-get", "read")
-		if err != nil || c.failed() {
-			return in, out, false, err
-		}
-		ok := false
-		if in.Add = v == opPut; in.Add {
-			if in.Delta, ok = parseNumber(c.in); !ok {
-				return in, out, false, c.argumentError(aNumber)
-			}
-		}
-		if !c.acknowledged() {
-			return in, out, in.Add, nil
-		}
-		if out.V, ok = parseNumber(c.out); !ok {
-			return in, out, false, c.resultError("the counter's new value, " + aNumber)
-		}
-		return in, out, true, nil
-	})
-	if err != nil {
-		return nil, err
+	x := &object[int64, ordered.AddIn, ordered.AddOut]{
+		model: ordered.AddGetModel(), special: ordered.DecideAddGet, named: "counter order", needs: ordered.AddGetNeeds,
 	}
-	return &object[int64, ordered.AddIn, ordered.AddOut]{
-		calls: k, model: ordered.AddGetModel(), ops: ops, at: at, special: ordered.DecideAddGet, named: "counter order", needs: ordered.AddGetNeeds,
-	}, nil
+	return x.open(k, verbsOf("add", "add-and-get", "read"), func(c call) (in ordered.AddIn, out ordered.AddOut, err error) {
+		if in.Add = c.Invoke.F != "read"; in.Add {
+			in.Delta, err = parseNumber(c.in, c.argumentError, aNumber)
+		}
+		if err == nil && c.acknowledged() {
+			out.V, err = parseNumber(c.out, c.resultError, "the counter's new value, "+aNumber)
+		}
+		return in, out, err
+	})
 }
 
 // openVersions decodes the calls of a register with versions. The answers of
 // these calls have the form [version value].
 func openVersions(k *keyCalls) (problem, error) {
+	type op = spec.Op[ordered.VersionIn, ordered.VersionOut]
 	values := jsonvalue.NewNames()
 	initial := ordered.VersionOut{V: values.NumberOf(k.o.Init)}
+	x := &object[ordered.VersionOut, ordered.VersionIn, ordered.VersionOut]{
+		values: values, named: "version order",
+		special: func(ops []op, b spec.Budget) spec.Finding[ordered.VersionOut] {
+			return ordered.DecideVersions(ops, initial, b)
+		},
+		needs: func(ops []op) [][]int32 { return ordered.VersionsNeeds(ops, initial) },
+	}
 	var seen []int64
-	ops, at, err := decodeCalls(k, func(c call) (in ordered.VersionIn, out ordered.VersionOut, use bool, err error) {
-		v, err := k.parseVerb(c, verbs{"write": opPut, "read": opRead}, "write", "read")
-		if err != nil || c.failed() {
-			return in, out, false, err
-		}
-		if in.Write = v == opPut; in.Write {
+	_, err := x.open(k, verbsOf("write", "read"), func(c call) (in ordered.VersionIn, out ordered.VersionOut, err error) {
+		if in.Write = c.Invoke.F == "write"; in.Write {
 			content := c.in
 			if version, val, pair := history.SplitPair(c.in); pair && jsonvalue.IsNull(version) {
 				content = val
 			}
 			in.V = values.NumberOf(content)
 		}
-		if !c.acknowledged() {
-			return in, out, in.Write, nil
-		}
-		version, val, pair := history.SplitPair(c.out)
-		switch {
-		case !in.Write && jsonvalue.IsNull(c.out):
-			return in, initial, true, nil
-		case pair && jsonvalue.IsNull(version) && !in.Write:
+		switch version, val, pair := history.SplitPair(c.out); {
+		case c.crashed():
+		case !in.Write && (jsonvalue.IsNull(c.out) || pair && jsonvalue.IsNull(version)):
 			if out = initial; !jsonvalue.IsNull(val) && values.NumberOf(val) != initial.V {
-				return in, out, false, c.resultError("[version, value]; only the initial value has no version")
+				err = c.resultError("[version, value]; only the initial value has no version")
 			}
 		case !pair:
-			return in, out, false, c.resultError("[version, value]")
+			err = c.resultError("[version, value]")
 		default:
-			if out.Version, pair = parseNumber(version); !pair {
-				return in, out, false, c.resultError("[version, value] with a whole number below 2^40 for a version")
-			}
-			if out.V = values.NumberOf(val); in.Write && out.V != in.V {
-				return in, out, false, c.resultError("a version with the value that was written")
+			out.Version, err = parseNumber(version, c.resultError, "[version, value] with "+aNumber+" for a version")
+			if out.V = values.NumberOf(val); !in.Write {
+				seen = append(seen, out.Version)
+			} else if err == nil && out.V != in.V {
+				err = c.resultError("a version with the value that was written")
 			}
 		}
-		if !in.Write {
-			seen = append(seen, out.Version)
-		}
-		return in, out, true, nil
+		return in, out, err
 	})
-	if err != nil {
-		return nil, err
-	}
 	slices.Sort(seen)
-	seen = slices.Compact(seen)
-	return &object[ordered.VersionOut, ordered.VersionIn, ordered.VersionOut]{
-		calls: k, model: ordered.VersionsModel(initial, seen), ops: ops, at: at, values: values, named: "version order",
-		special: func(ops []spec.Op[ordered.VersionIn, ordered.VersionOut], b spec.Budget) spec.Finding[ordered.VersionOut] {
-			return ordered.DecideVersions(ops, initial, b)
-		},
-		needs: func(ops []spec.Op[ordered.VersionIn, ordered.VersionOut]) [][]int32 {
-			return ordered.VersionsNeeds(ops, initial)
-		},
-	}, nil
+	x.model = ordered.VersionsModel(initial, slices.Compact(seen))
+	return x, err
 }

@@ -5,11 +5,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/capstan-dev/capstan/internal/number"
-
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 	"github.com/capstan-dev/capstan/checker/internal/linear/wgl"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
+	"github.com/capstan-dev/capstan/internal/number"
 )
 
 // problem is one key whose operations have been decoded.
@@ -50,7 +49,7 @@ type object[S, In, Out any] struct {
 	ops    []spec.Op[In, Out] // ascending by Call
 	at     []int32            // by op: the index of its call
 	values *jsonvalue.Names   // numbers the values in ops; nil if ops has none
-	needed [][]int32          // the result of wholeNeeds
+	needed [][]int32          // the result of `needs` for ops
 
 	// special is the special decider for this kind of object, or nil. `named`
 	// is its name.
@@ -58,8 +57,7 @@ type object[S, In, Out any] struct {
 	named   string
 	// The function `needs` returns, for each operation, the others without
 	// which it may look wrong. For example, a read needs the write of its
-	// value. If no such rule is known, `needs` is nil, and no operation may be
-	// removed.
+	// value.
 	needs func([]spec.Op[In, Out]) [][]int32
 	// The function `prefer` determines in which order the search tries
 	// operations. If `prefer` is nil, the search first tries the operation that

@@ -1,56 +1,39 @@
 package linear
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/register"
+	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
 )
 
 // registerStep is an operation in a witness of a register.
 type registerStep struct {
-	kind registerStepKind
-	a, b int32
 	shownOp
+	finds, sets int32 // values, or noValue; a failed cas may have neither
 }
 
-type registerStepKind uint8
+const noValue = -1
 
-const (
-	read     registerStepKind = iota // finds the value a
-	write                            // sets the value a
-	cas                              // finds the value a, and sets b
-	mismatch                         // finds another value than a
-)
-
-func newRegisterStep(o *registerOp, s shownOp) registerStep {
-	r := registerStep{shownOp: s}
-	switch {
-	case isOpaque(o):
-		r.kind, r.a = mismatch, o.In.A
-	case isCAS(o):
-		r.kind, r.a, r.b = cas, o.In.A, o.In.B
-	case o.In.Verb == register.Write:
-		r.kind, r.a = write, o.In.A
-	default:
-		r.kind, r.a = read, o.Out.V
+func newRegisterStep(o *registerOp, s shownOp) *registerStep {
+	r := &registerStep{s, noValue, noValue}
+	if v, ok := requiredValue(o); ok {
+		r.finds = v
+	}
+	if v, ok := register.WrittenValue(o); ok {
+		r.sets = v
 	}
 	return r
 }
 
-func (o *registerStep) seenValue() (int32, bool) { return o.a, o.kind == read || o.kind == cas }
-
-func (o *registerStep) writtenValue() (int32, bool) {
-	switch o.kind {
-	case write:
-		return o.a, true
-	case cas:
-		return o.b, true
-	}
-	return 0, false
+// swaps reports whether the operation is a cas that certainly changed the value.
+func (o *registerStep) swaps() bool {
+	return o.finds != noValue && o.sets != noValue && o.finds != o.sets && !o.crashed
 }
 
 // registerDescriber explains a witness of a register. registerDescriber looks
@@ -58,17 +41,20 @@ func (o *registerStep) writtenValue() (int32, bool) {
 type registerDescriber struct {
 	describer
 	x       *registerObject
-	ops     []registerStep
-	end     int64 // when the operation that completed the violation returned
+	ops     []*registerStep
+	culprit *registerStep // the operation that completed the violation
 	init    int32
 	values  *jsonvalue.Names
 	support []shownOp // further operations to show
 }
 
 func newRegisterDescriber(x *registerObject, c *candidate[register.In, register.Out], base describer, show []shownOp) *registerDescriber {
-	t := &registerDescriber{describer: base, x: x, end: c.culprit}
+	t := &registerDescriber{describer: base, x: x}
 	for i := range c.ops {
 		t.ops = append(t.ops, newRegisterStep(&c.ops[i], show[i]))
+		if t.culprit == nil || t.culprit.ret != c.culprit {
+			t.culprit = t.ops[i]
+		}
 	}
 	return t
 }
@@ -76,7 +62,11 @@ func newRegisterDescriber(x *registerObject, c *candidate[register.In, register.
 // explainWitness explains the witness by the first pattern that fits. If no
 // pattern fits, it returns "".
 func (t *registerDescriber) explainWitness() string {
-	for _, shape := range []func() string{t.thinAir, t.explainFuture, t.twoCAS, t.explainStale, t.explainInversion, t.overlappingZones} {
+	patterns := []func() string{t.thinAir, t.explainFuture, t.twoCAS, t.explainStale, t.explainInversion, t.overlappingZones}
+	if t.culprit.finds == noValue {
+		patterns = []func() string{t.twoCAS, t.overlappingZones}
+	}
+	for _, shape := range patterns {
 		if s := shape(); s != "" {
 			return s
 		}
@@ -89,9 +79,8 @@ func (t *registerDescriber) explainWitness() string {
 // So the witness does not contain the operation that set this value.
 func (t *registerDescriber) relaxedNote() string {
 	var names []string
-	for i := range t.ops {
-		o := &t.ops[i]
-		if old, _, ok := history.SplitPair(o.in); ok && o.pair.Invoke.F == "cas" && o.kind == write && !t.isSet(jsonvalue.Canonical(old)) {
+	for _, o := range t.ops {
+		if old, _, ok := history.SplitPair(o.in); ok && o.pair.Invoke.F == "cas" && o.finds == noValue && o.sets != noValue && !t.isSet(jsonvalue.Canonical(old)) {
 			names = append(names, describeCall(&o.shownOp))
 		}
 	}
@@ -104,67 +93,52 @@ func (t *registerDescriber) relaxedNote() string {
 // isSet reports whether a value is the initial value, or whether an operation
 // in the witness set it.
 func (t *registerDescriber) isSet(value string) bool {
-	return t.value(t.init) == value || slices.ContainsFunc(t.ops, func(o registerStep) bool {
-		v, ok := o.writtenValue()
-		return ok && t.value(v) == value
-	})
-}
-
-func (t *registerDescriber) culprit() *registerStep {
-	for i := range t.ops {
-		if t.ops[i].ret == t.end {
-			return &t.ops[i]
-		}
-	}
-	return &t.ops[len(t.ops)-1]
+	return t.value(t.init) == value || slices.ContainsFunc(t.ops, func(o *registerStep) bool { return o.sets != noValue && t.value(o.sets) == value })
 }
 
 func (t *registerDescriber) value(v int32) string { return t.values.Text(v) }
 
-// describeRead returns text like "read (process 8 on n3) returned 12". For a
+// describeRead returns text like "read (process 8 on n3) returned 12 at 1.5 s". For a
 // cas, the text has "found" instead of "returned".
 func (t *registerDescriber) describeRead(o *registerStep) string {
-	if o.kind == read && o.pair.Invoke.F == "read" {
-		return describeCaller(&o.shownOp) + " returned " + t.value(o.a)
+	return fmt.Sprintf("%s %s %s at %s", describeCaller(&o.shownOp), o.verb("found"), t.value(o.finds), t.returned(&o.shownOp))
+}
+
+// verb returns "returned" for a read, and `other` for a cas.
+func (o *registerStep) verb(other string) string {
+	if o.pair.Invoke.F == "read" {
+		return "returned"
 	}
-	return describeCaller(&o.shownOp) + " found " + t.value(o.a)
+	return other
 }
 
 // findSetters returns the operations in the witness that set v. A witness
 // contains all operations that set a value which it mentions (see
 // object.needs). So no other operation in the history set v.
-func (t *registerDescriber) findSetters(v int32) []*registerStep { return setters(t.ops, v) }
-
-// allSetters returns all operations on the key that set v.
-func (t *registerDescriber) allSetters(v int32) []*registerStep {
-	var out []*registerStep
-	for i := range t.x.ops {
-		if x, ok := register.WrittenValue(&t.x.ops[i]); ok && x == v {
-			o := newRegisterStep(&t.x.ops[i], t.x.showOp(int32(i), t.x.ops[i]))
-			out = append(out, &o)
-		}
-	}
-	return out
+func (t *registerDescriber) findSetters(v int32) []*registerStep {
+	return slices.DeleteFunc(slices.Clone(t.ops), func(o *registerStep) bool { return o.sets != v })
 }
 
-func setters(ops []registerStep, v int32) []*registerStep {
-	var out []*registerStep
-	for i := range ops {
-		if x, ok := ops[i].writtenValue(); ok && x == v {
-			out = append(out, &ops[i])
-		}
+// allSetters returns all operations on the key that set v.
+func (t *registerDescriber) allSetters(v int32) []int32 {
+	return spec.Where(t.x.ops, func(o *registerOp) bool { set, ok := register.WrittenValue(o); return ok && set == v })
+}
+
+// timesHeld returns how often the register can have held a value that has n setters.
+func (t *registerDescriber) timesHeld(v int32, n int) int {
+	if v == t.init {
+		n++
 	}
-	return out
+	return n
 }
 
 // thinAir explains a read of a value that nobody wrote.
 func (t *registerDescriber) thinAir() string {
-	o := t.culprit()
-	v, ok := o.seenValue()
-	if !ok || v == t.init || len(t.allSetters(v)) > 0 {
+	o, v := t.culprit, t.culprit.finds
+	if v == t.init || len(t.allSetters(v)) > 0 {
 		return ""
 	}
-	s := fmt.Sprintf("%s at %s, but nothing ever wrote %s.", t.describeRead(o), t.returned(&o.shownOp), t.value(v))
+	s := fmt.Sprintf("%s, but nothing ever wrote %s.", t.describeRead(o), t.value(v))
 	k := t.x.calls
 	for n := range k.Len(k.key) {
 		c := k.callAt(n)
@@ -183,97 +157,54 @@ func (t *registerDescriber) thinAir() string {
 
 // explainFuture explains a read of a value that was written only later.
 func (t *registerDescriber) explainFuture() string {
-	o := t.culprit()
-	v, ok := o.seenValue()
-	if !ok || v == t.init {
+	o, setters := t.culprit, t.allSetters(t.culprit.finds)
+	if o.finds == t.init || t.x.ops[setters[0]].Call < o.ret {
 		return ""
 	}
-	setters := t.allSetters(v)
-	for _, s := range setters {
-		if s.call < o.ret {
-			return ""
-		}
-	}
-	first := setters[0]
-	t.support = append(t.support, first.shownOp)
-	return fmt.Sprintf("%s at %s, yet %s, which was the first to write %s, began only at %s.", t.describeRead(o), t.returned(&o.shownOp), describeCaller(&first.shownOp), t.value(v), t.began(&first.shownOp))
+	first := t.x.showOp(setters[0], t.x.ops[setters[0]])
+	t.support = append(t.support, first)
+	return fmt.Sprintf("%s, yet %s, which was the first to write %s, began only at %s.", t.describeRead(o), describeCaller(&first), t.value(o.finds), t.began(&first))
 }
 
 // twoCAS explains two cas operations that replaced the same value, although the
 // register held this value only once.
 func (t *registerDescriber) twoCAS() string {
-	for i := range t.ops {
-		a := &t.ops[i]
-		n := len(t.allSetters(a.a))
-		if a.a == t.init {
-			n++
-		}
-		for j := i + 1; j < len(t.ops) && a.kind == cas && !a.crashed && a.a != a.b && n == 1; j++ {
-			if b := &t.ops[j]; b.kind == cas && !b.crashed && b.a == a.a && b.a != b.b {
+	for i, a := range t.ops {
+		for _, b := range t.ops[i+1:] {
+			if a.swaps() && b.swaps() && a.finds == b.finds && t.timesHeld(a.finds, len(t.allSetters(a.finds))) == 1 {
 				return fmt.Sprintf("%s and %s both succeeded, at %s and %s, but the value was %s only once: whichever came first replaced it.",
-					describeCaller(&a.shownOp), describeCaller(&b.shownOp), t.returned(&a.shownOp), t.returned(&b.shownOp), t.value(a.a))
+					describeCaller(&a.shownOp), describeCaller(&b.shownOp), t.returned(&a.shownOp), t.returned(&b.shownOp), t.value(a.finds))
 			}
 		}
 	}
 	return ""
 }
 
-// howReplaced says why the value v is older than the value that `overwriter`
-// set: "replaced", "initial" or "overwritten", or "" if this is unknown. r is
-// the operation that found v.
-func (t *registerDescriber) howReplaced(v int32, overwriter, r *registerStep) string {
-	setters := t.findSetters(v)
+// describeOlder names the value that the culprit found, and says why it is older than
+// the value that `overwriter` set. It returns "" if this is unknown.
+func (t *registerDescriber) describeOlder(overwriter *registerStep) string {
+	v := t.culprit.finds
+	setters, how := t.findSetters(v), "overwritten"
 	switch {
-	case overwriter.kind == cas && overwriter.a == v && len(setters)+boolInt(v == t.init) == 1:
-		return "replaced"
+	case overwriter.finds == v && t.timesHeld(v, len(setters)) == 1:
+		how = "replaced"
 	case v == t.init && len(setters) == 0:
-		return "initial"
-	case v == t.init:
+		return t.value(v) + ", the initial value."
+	case v == t.init, slices.ContainsFunc(setters, func(s *registerStep) bool { return s.call < t.culprit.ret && !s.endsBefore(&overwriter.shownOp) }):
 		return ""
 	}
-	for _, s := range setters {
-		if s.call < r.ret && !s.endsBefore(&overwriter.shownOp) {
-			return ""
-		}
-	}
-	return "overwritten"
-}
-
-func boolInt(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
+	return fmt.Sprintf("%s, which %s had %s.", t.value(v), describeCall(&overwriter.shownOp), how)
 }
 
 // explainStale explains a read that did not see a write, although the write had
 // returned before the read began.
 func (t *registerDescriber) explainStale() string {
-	r := t.culprit()
-	v, ok := r.seenValue()
-	if !ok {
-		return ""
-	}
-	for i := range t.ops {
-		b := &t.ops[i]
-		x, sets := b.writtenValue()
-		if !sets || x == v || !b.endsBefore(&r.shownOp) {
-			continue
+	r := t.culprit
+	for _, w := range t.ops {
+		if older := t.describeOlder(w); older != "" && w.sets != noValue && w.sets != r.finds && w.endsBefore(&r.shownOp) {
+			return fmt.Sprintf("%s was acknowledged at %s, %s %s began at %s, yet that %s %s %s", describeCaller(&w.shownOp), t.returned(&w.shownOp),
+				t.gap(w, r, "before"), describeCaller(&r.shownOp), t.began(&r.shownOp), r.pair.Invoke.F, r.verb("still found"), older)
 		}
-		how := t.howReplaced(v, b, r)
-		if how == "" {
-			continue
-		}
-		s := fmt.Sprintf("%s was acknowledged at %s, %s %s began at %s, yet that %s ", describeCaller(&b.shownOp), t.returned(&b.shownOp), t.timeBefore(&b.shownOp, &r.shownOp), describeCaller(&r.shownOp), t.began(&r.shownOp), r.pair.Invoke.F)
-		if r.kind == read && r.pair.Invoke.F == "read" {
-			s += "returned " + t.value(v)
-		} else {
-			s += "still found " + t.value(v)
-		}
-		if how == "initial" {
-			return s + ", the initial value."
-		}
-		return s + fmt.Sprintf(", which %s had %s.", describeCall(&b.shownOp), how)
 	}
 	return ""
 }
@@ -281,42 +212,24 @@ func (t *registerDescriber) explainStale() string {
 // explainInversion explains a read that returned an old value, although another
 // read had already returned the new value.
 func (t *registerDescriber) explainInversion() string {
-	r2 := t.culprit()
-	old, ok := r2.seenValue()
-	if !ok {
-		return ""
-	}
-	for i := range t.ops {
-		r1 := &t.ops[i]
-		v, sees := r1.seenValue()
-		if !sees || v == old || !r1.endsBefore(&r2.shownOp) {
+	late := t.culprit
+	for _, r := range t.ops {
+		setters := t.findSetters(r.finds)
+		if r.finds == noValue || r.finds == late.finds || !r.endsBefore(&late.shownOp) || len(setters) != 1 {
 			continue
 		}
-		for j := range t.ops {
-			b := &t.ops[j]
-			x, sets := b.writtenValue()
-			if !sets || x != v || len(t.findSetters(v)) != 1 {
-				continue
-			}
-			how := t.howReplaced(old, b, r2)
-			if how == "" {
-				continue
-			}
-			s := fmt.Sprintf("%s at %s, so %s had taken effect by then; %s, which began at %s, %s", t.describeRead(r1), t.returned(&r1.shownOp), describeCaller(&b.shownOp), describeCaller(&r2.shownOp), t.began(&r2.shownOp), t.laterBy(r1, r2))
-			if how == "initial" {
-				return s + fmt.Sprintf(", went back to %s, the initial value.", t.value(old))
-			}
-			return s + fmt.Sprintf(", went back to %s, which %s had %s.", t.value(old), describeCall(&b.shownOp), how)
+		if older := t.describeOlder(setters[0]); older != "" {
+			return fmt.Sprintf("%s, so %s had taken effect by then; %s, which began at %s, %s, went back to %s",
+				t.describeRead(r), describeCaller(&setters[0].shownOp), describeCaller(&late.shownOp), t.began(&late.shownOp), t.gap(r, late, "later"), older)
 		}
 	}
 	return ""
 }
 
-func (t *registerDescriber) laterBy(a, b *registerStep) string {
-	if t.timeless {
-		return "later"
-	}
-	return strings.TrimSuffix(t.timeBefore(&a.shownOp, &b.shownOp), " before") + " later"
+// gap returns text like "2.7 ms before", with the time from the completion of a to the
+// invocation of b.
+func (t *registerDescriber) gap(a, b *registerStep, word string) string {
+	return strings.TrimSpace(t.timeBetween(&a.shownOp, &b.shownOp) + " " + word)
 }
 
 // zone is the time during which the register certainly held a value, according
@@ -325,7 +238,7 @@ func (t *registerDescriber) laterBy(a, b *registerStep) string {
 // began. If a cas replaced a value by another one, both values are in the same
 // zone.
 type zone struct {
-	values      []int32
+	values      []string
 	first, last *registerStep // first is nil for the initial value
 	ops         int
 }
@@ -355,57 +268,46 @@ func (t *registerDescriber) overlappingZones() string {
 			case b.isForward() && max(a.start(), b.start()) < min(a.last.call, b.last.call):
 				return t.describePresence(a) + " But " + t.describePresence(b) + " It cannot have been both."
 			case !b.isForward() && a.start() < b.last.call && b.start() < a.last.call:
-				return t.describePresence(a) + " Yet " + t.describeInterval(b) + ", so the value must have been " + t.valueNames(b) + " in between."
+				return t.describePresence(a) + " Yet " + t.describeInterval(b) + ", so the value must have been " + b.String() + " in between."
 			}
 		}
 	}
 	return ""
 }
 
-// valueZones returns the zones of the values in the witness. If cas operations
-// connect several values, these values have one zone. If a value was set
-// several times, it returns nil.
-func (t *registerDescriber) valueZones() []*zone {
+// valueZones returns the zones of the values in the witness, or nil if a value was set
+// several times. A failed cas that does not tell what it found belongs to no zone.
+func (t *registerDescriber) valueZones() (order []*zone) {
 	byValue := map[int32]*zone{}
-	var order []*zone
-	at := func(v int32) *zone {
-		z := byValue[v]
-		if z == nil {
-			z = &zone{values: []int32{v}}
-			byValue[v] = z
-			order = append(order, z)
-		}
-		return z
-	}
-	for i := range t.ops { // find the values that cas connect
-		o := &t.ops[i]
-		z := at(o.a)
-		if t.isAmbiguous(o.a) || o.kind == cas && t.isAmbiguous(o.b) {
-			return nil
-		}
-		if next := byValue[o.b]; o.kind == cas && next != z {
-			if next == nil {
-				z.values = append(z.values, o.b)
-				byValue[o.b] = z
-				continue
+	for _, o := range t.ops {
+		for _, v := range []int32{o.finds, o.sets} {
+			if v != noValue && t.timesHeld(v, len(t.findSetters(v))) > 1 {
+				return nil
 			}
+			if v != noValue && byValue[v] == nil {
+				byValue[v] = &zone{values: []string{t.value(v)}}
+				order = append(order, byValue[v])
+			}
+		}
+		if z, next := byValue[o.finds], byValue[o.sets]; z != nil && next != nil && z != next {
 			z.values = append(z.values, next.values...)
-			for _, v := range next.values {
-				byValue[v] = z
-			}
 			order = slices.DeleteFunc(order, func(x *zone) bool { return x == next })
+			for v := range byValue {
+				if byValue[v] == next {
+					byValue[v] = z
+				}
+			}
 		}
 	}
-	for i := range t.ops {
-		o := &t.ops[i]
-		z := byValue[o.a]
-		if z.ops++; z.ops == 1 {
-			z.first, z.last = o, o
+	for _, o := range t.ops {
+		z := cmp.Or(byValue[o.finds], byValue[o.sets])
+		if z == nil {
+			continue
 		}
-		if o.ret < z.first.ret {
+		if z.ops++; z.ops == 1 || o.ret < z.first.ret {
 			z.first = o
 		}
-		if o.call > z.last.call {
+		if z.ops == 1 || o.call > z.last.call {
 			z.last = o
 		}
 	}
@@ -415,22 +317,11 @@ func (t *registerDescriber) valueZones() []*zone {
 	return order
 }
 
-// isAmbiguous reports whether the register may have held a value twice.
-func (t *registerDescriber) isAmbiguous(v int32) bool {
-	return len(t.findSetters(v))+boolInt(v == t.init) > 1
-}
-
-// valueNames returns the values of a zone, like "12" or "12, then 13".
-func (t *registerDescriber) valueNames(z *zone) string {
-	var names []string
-	for _, v := range z.values {
-		names = append(names, t.value(v))
-	}
-	return strings.Join(names, ", then ")
-}
+// String returns the values of a zone, like "12" or "12, then 13".
+func (z *zone) String() string { return strings.Join(z.values, ", then ") }
 
 func (t *registerDescriber) describePresence(z *zone) string {
-	s := fmt.Sprintf("the value was %s", t.valueNames(z))
+	s := "the value was " + z.String()
 	if len(z.values) > 1 {
 		s += ", each made from the one before with nothing in between,"
 	}
@@ -444,10 +335,10 @@ func (t *registerDescriber) describePresence(z *zone) string {
 
 // describeReader returns text like "a read (process 8 on n3) of 12".
 func (t *registerDescriber) describeReader(o *registerStep) string {
-	if o.kind != read {
+	if o.sets != noValue {
 		return describeCaller(&o.shownOp)
 	}
-	return fmt.Sprintf("a %s of %s", describeCaller(&o.shownOp), t.value(o.a))
+	return fmt.Sprintf("a %s of %s", describeCaller(&o.shownOp), t.value(o.finds))
 }
 
 func (t *registerDescriber) describeInterval(z *zone) string {

@@ -1,10 +1,11 @@
 package linear
 
 import (
-	"cmp"
 	"slices"
+	"sort"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
+	"github.com/capstan-dev/capstan/checker/internal/ranks"
 )
 
 // probeSteps is the maximum number of search steps to decide whether a part of
@@ -39,14 +40,39 @@ type shrinker[S, In, Out any] struct {
 	candidate[In, Out]
 	full  []spec.Op[In, Out] // the operations as they were before any was relaxed
 	part  bool               // from the beginning, ops lacked some operations of the history
-	must  map[int32]bool     // positions in object.ops that must stay, because the decider mentions them or because they are excuses
+	must  []int32            // positions in object.ops that must stay, because the decider mentions them or because they are excuses
 	needs [][]int32
-	fixed []bool // operations that must stay; if object.needs is nil, these are all that can change the state
+	fixed []bool // the operations that must stay, and all that they need
 }
 
-func (s *shrinker[S, In, Out]) illegal(ops []spec.Op[In, Out], steps int64) bool {
-	s.budget.Steps = steps
+func (s *shrinker[S, In, Out]) illegal(ops []spec.Op[In, Out]) bool {
+	s.budget.Steps = probeSteps
 	return s.x.isIllegal(ops, s.budget)
+}
+
+func (s *shrinker[S, In, Out]) illegalPart(some []int32) bool {
+	return s.illegal(spec.Pick(s.ops, some))
+}
+
+// needsOf returns what an operation needs in the whole history, see object.needs.
+func (x *object[S, In, Out]) needsOf(i int32) []int32 {
+	if x.needed == nil {
+		x.needed = x.needs(x.ops)
+	}
+	return x.needed[i]
+}
+
+// relaxed is like object.relax, which may be nil.
+func (x *object[S, In, Out]) relaxed(o spec.Op[In, Out]) (spec.Op[In, Out], bool) {
+	if x.relax == nil {
+		return o, false
+	}
+	return x.relax(o)
+}
+
+func (x *object[S, In, Out]) until(ops []spec.Op[In, Out], t int64) []spec.Op[In, Out] {
+	past, _ := spec.Until(ops, t, x.model.Pure)
+	return past
 }
 
 // isIllegal reports whether a part of the history is certainly illegal.
@@ -65,97 +91,115 @@ func (x *object[S, In, Out]) isIllegal(ops []spec.Op[In, Out], b spec.Budget) bo
 	return x.runSearch(ops, b).Outcome == spec.Illegal
 }
 
-// cutAfterFault cuts the key's history after the completion that first made it
-// illegal. A binary search finds this completion, because every beginning of a
-// linearizable history is linearizable. If `bounded` is true, the completion
-// belongs to an operation that was running at the time `frontier`, see
-// spec.Finding.
-func (s *shrinker[S, In, Out]) cutAfterFault(frontier int64, bounded bool) {
-	var returns []int64
-	for i := range s.x.ops {
-		o := &s.x.ops[i]
-		if o.Return < spec.Never && (!bounded || o.Return > frontier && o.Call <= frontier) {
-			returns = append(returns, o.Return)
-		}
-	}
-	slices.Sort(returns)
-	lo, hi := 0, len(returns)-1 // the completion is between returns[lo] and returns[hi]
-	for lo < hi && !s.budget.Stopped() {
-		mid := (lo + hi) / 2
-		if ops, _ := s.historyPrefix(returns[mid]); s.illegal(ops, 100*probeSteps) {
-			hi = mid
-		} else {
-			lo = mid + 1
-		}
-	}
-	s.culprit = returns[hi]
-	s.ops, s.origin = s.historyPrefix(s.culprit)
+// fromHistory returns a candidate for the earliest violation. It cuts the history after
+// the completion that first made it illegal. A binary search finds this completion among
+// the suspects, because every beginning of a linearizable history is linearizable.
+func (x *object[S, In, Out]) fromHistory(suspect func(*spec.Op[In, Out]) bool, b spec.Budget) *shrinker[S, In, Out] {
+	b.Steps = 100 * probeSteps
+	s := &shrinker[S, In, Out]{x: x, budget: b}
+	ends := spec.NewTimeline(x.ops, spec.Where(x.ops, suspect)).Returns
+	n := sort.Search(len(ends)-1, func(n int) bool { return !b.Stopped() && x.isIllegal(x.until(x.ops, x.ops[ends[n]].Return), b) })
+	s.culprit = x.ops[ends[n]].Return
+	s.ops, s.origin = spec.Until(x.ops, s.culprit, x.model.Pure)
+	return s
 }
 
-// faultBefore returns a candidate for the earliest witness, if the history was already
-// illegal before the time `known`. The special deciders need not find the earliest one.
-func (x *object[S, In, Out]) faultBefore(known int64, b spec.Budget) (s *shrinker[S, In, Out], ok bool) {
-	s = &shrinker[S, In, Out]{x: x, budget: b}
-	if before, _ := s.historyPrefix(known - 1); len(before) == 0 || !s.illegal(before, probeSteps) {
+// needsTooMany reports whether the culprit alone needs more operations than can be shown.
+func (s *shrinker[S, In, Out]) needsTooMany() bool {
+	needs := s.x.needs(s.ops)
+	culprit := spec.Where(s.ops, func(o *spec.Op[In, Out]) bool { return o.Return == s.culprit })
+	return s.x.relax == nil && spec.WithNeeded(culprit, func(i int32) []int32 { return needs[i] }, maxNeeded) == nil
+}
+
+// maxNeeded is the maximum number of operations that are added to a conflict
+// because its operations need them.
+const maxNeeded = 300
+
+// fromConflict returns a candidate for a conflict that a decider found. It begins with
+// the operations of the conflict, and all that they need. If possible, it relaxes the
+// needed operations, because a relaxed operation needs nothing. ok is false if these
+// operations have a legal order.
+func (x *object[S, In, Out]) fromConflict(c spec.Conflict, b spec.Budget) (s *shrinker[S, In, Out], ok bool) {
+	s = &shrinker[S, In, Out]{x: x, budget: b, part: true, candidate: candidate[In, Out]{say: c.Explanation, culprit: -1}}
+	start := func(i int32) (spec.Op[In, Out], bool) {
+		if o, can := x.relaxed(x.ops[i]); can && (!slices.Contains(c.Ops, i) || slices.Contains(c.Blind, i)) {
+			return o, true
+		}
+		return x.ops[i], false
+	}
+	s.origin = spec.WithNeeded(c.Ops, func(i int32) []int32 {
+		if _, relaxed := start(i); relaxed {
+			return nil
+		}
+		return x.needsOf(i)
+	}, maxNeeded)
+	if s.origin == nil {
+		// There are too many operations to show, for example because a read of
+		// a counter needs all adds. So it is clearer to show only the
+		// operations of the conflict, with the decider's explanation.
+		s.origin, s.shrunk = slices.Sorted(slices.Values(c.Ops)), true
+		s.ops = spec.Pick(x.ops, s.origin)
+		return s, s.illegal(s.ops)
+	}
+	s.full = spec.Pick(x.ops, s.origin)
+	for _, i := range s.origin {
+		o, _ := start(i)
+		s.ops = append(s.ops, o)
+	}
+	if !s.illegal(s.ops) {
 		return nil, false
 	}
-	s.cutAfterFault(known, false)
-	s.runSafely(s.shrinkWithExcuses)
-	return s, s.shrunk
+	if x.tell == nil {
+		s.must = mentionedOps(c.Explanation)
+	}
+	s.runSafely(func() { s.shrinkCandidate(s.keepAll()) })
+	return s, true
 }
 
-// historyPrefix returns the history up to the time `until`. If an operation had
-// not returned by this time, it counts as crashed.
-func (s *shrinker[S, In, Out]) historyPrefix(until int64) (ops []spec.Op[In, Out], origin []int32) {
-	for i, o := range s.x.ops {
-		if o, some := s.x.truncateAt(o, until); some {
-			ops, origin = append(ops, o), append(origin, int32(i))
+// runSafely calls `shrink`. If `shrink` panics, runSafely restores the
+// candidate. Such a bug must not turn a violation into "unknown".
+func (s *shrinker[S, In, Out]) runSafely(shrink func()) {
+	before := s.candidate
+	before.ops = slices.Clone(s.ops)
+	defer func() {
+		if recover() != nil {
+			s.candidate = before
 		}
-	}
-	return ops, origin
-}
-
-// candidatePrefix is like historyPrefix, but returns only the candidate's
-// operations.
-func (s *shrinker[S, In, Out]) candidatePrefix(until int64) (ops []spec.Op[In, Out]) {
-	for _, o := range s.ops {
-		if o, some := s.x.truncateAt(o, until); some {
-			ops = append(ops, o)
-		}
-	}
-	return ops
-}
-
-// truncateAt returns an operation as it was known at the time `until`. If the
-// operation can be omitted, `some` is false.
-func (x *object[S, In, Out]) truncateAt(o spec.Op[In, Out], until int64) (now spec.Op[In, Out], some bool) {
-	if o.Call > until || o.Return > until && x.isPure(&o) {
-		return o, false
-	}
-	if o.Return > until {
-		var none Out
-		o.Out, o.Return, o.Crashed = none, spec.Never, true
-	}
-	return o, true
-}
-
-func (x *object[S, In, Out]) isPure(o *spec.Op[In, Out]) bool {
-	return !o.Crashed && x.model.Pure(o.In, o.Out)
+	}()
+	shrink()
 }
 
 // shrinkCandidate removes operations while the candidate stays illegal.
 func (s *shrinker[S, In, Out]) shrinkCandidate(keep []bool) {
-	keep = s.minimizeWitness(keep)
-	if s.restoreRelaxed(keep) {
-		keep = s.minimizeWitness(keep)
+	if keep = s.minimize(keep); s.restoreRelaxed(keep) {
+		keep = s.minimize(keep)
 	}
-	if s.relaxKept(keep) {
+	if s.relaxKept(spec.Kept(keep)) {
 		s.computeNeeds()
-		keep = s.minimizeWitness(keep)
+		keep = s.minimize(keep)
 	}
-	s.shrunk = !s.budget.Stopped()
-	s.origin = selectKept(s.origin, keep)
-	s.ops = selectKept(s.ops, keep)
+	s.ops, s.origin, s.shrunk = spec.Pick(s.ops, spec.Kept(keep)), spec.Pick(s.origin, spec.Kept(keep)), !s.budget.Stopped()
+}
+
+// minimize is Zeller's delta debugging. After it, no single operation can be removed,
+// not even together with the operations that need it.
+func (s *shrinker[S, In, Out]) minimize(keep []bool) []bool {
+	for parts, next := 2, 0; !s.budget.Stopped(); {
+		loose := slices.DeleteFunc(spec.Kept(keep), func(i int32) bool { return s.fixed[i] || s.ops[i].Return == s.culprit })
+		if parts = min(parts, len(loose)); next == len(loose) {
+			break
+		} else if next == parts {
+			parts, next = min(2*parts, len(loose)), 0
+		}
+		try := slices.Clone(keep)
+		for _, i := range loose[next*len(loose)/parts : (next+1)*len(loose)/parts] {
+			try[i] = false
+		}
+		if next++; s.illegalPart(spec.Supported(try, s.needs)) {
+			keep, parts, next = try, max(parts-1, 2), 0
+		}
+	}
+	return keep
 }
 
 const (
@@ -171,64 +215,38 @@ const (
 // release without its acquire.
 func (s *shrinker[S, In, Out]) shrinkWithExcuses() {
 	all, origin := s.ops, s.origin
-	s.must = map[int32]bool{}
 	for range 4 {
-		s.ops, s.full, s.origin = slices.Clone(all), slices.Clone(all), slices.Clone(origin)
+		s.ops, s.full, s.origin = slices.Clone(all), all, origin
 		s.shrinkCandidate(s.smallStart())
 		i, found := s.findExcuse(all, origin)
 		if !found {
 			return
 		}
-		s.must[i] = true
+		s.must = append(s.must, i)
 	}
 }
 
-// findExcuse looks for an excuse: an operation that would make a small witness
-// legal.
 func (s *shrinker[S, In, Out]) findExcuse(all []spec.Op[In, Out], origin []int32) (at int32, found bool) {
-	if len(s.ops) > maxExcused {
-		return 0, false
-	}
-	for i := len(all) - 1; i >= max(0, len(all)-maxExcuses) && !s.budget.Stopped(); i-- {
-		if slices.Contains(s.origin, origin[i]) {
-			continue
-		}
-		with := append(slices.Clone(s.ops), all[i])
-		slices.SortStableFunc(with, func(a, b spec.Op[In, Out]) int { return cmp.Compare(a.Call, b.Call) })
-		if !s.illegal(with, probeSteps) {
+	for i := len(all) - 1; i >= max(0, len(all)-maxExcuses) && len(s.ops) <= maxExcused && !s.budget.Stopped(); i-- {
+		if n, kept := slices.BinarySearch(s.origin, origin[i]); !kept && !s.illegal(slices.Concat(s.ops[:n], all[i:i+1], s.ops[n:])) {
 			return origin[i], true
 		}
 	}
 	return 0, false
 }
 
-func selectKept[T any](all []T, keep []bool) []T {
-	var out []T
-	for i, o := range all {
-		if keep[i] {
-			out = append(out, o)
-		}
-	}
-	return out
-}
-
 // computeNeeds finds out which other operations each operation needs.
 func (s *shrinker[S, In, Out]) computeNeeds() {
-	s.fixed = make([]bool, len(s.ops))
-	for i := range s.fixed {
-		s.fixed[i] = s.must[s.origin[i]]
+	s.needs, s.fixed = s.x.needs(s.ops), make([]bool, len(s.ops))
+	for n, i := range s.origin {
+		s.fixed[n] = slices.Contains(s.must, i)
 	}
-	if s.x.needs != nil {
-		s.needs = s.x.needs(s.ops)
-		if len(s.must) > 0 {
-			spec.AddNeeded(s.fixed, s.needs)
-		}
-		return
-	}
-	s.needs = make([][]int32, len(s.ops))
-	for i := range s.ops {
-		s.fixed[i] = s.fixed[i] || !s.x.isPure(&s.ops[i])
-	}
+	spec.AddNeeded(s.fixed, s.needs)
+}
+
+func (s *shrinker[S, In, Out]) keepAll() []bool {
+	s.computeNeeds()
+	return slices.Repeat([]bool{true}, len(s.ops))
 }
 
 // smallStart returns a small illegal part, from which shrinkCandidate can
@@ -236,98 +254,28 @@ func (s *shrinker[S, In, Out]) computeNeeds() {
 // operations that they need. smallStart doubles the number of these last
 // operations until the part is illegal.
 func (s *shrinker[S, In, Out]) smallStart() []bool {
-	byReturn := make([]int, 0, len(s.ops))
-	for i := range s.ops {
-		if !s.ops[i].Crashed {
-			byReturn = append(byReturn, i)
+	ends := spec.NewTimeline(s.ops, ranks.Upto(len(s.ops))).Returns
+	for size := 4; size < len(ends) && !s.budget.Stopped(); size *= 2 {
+		last := ends[len(ends)-size:]
+		if size == 4 || s.x.relax != nil { // the others count as relaxed
+			for i, o := range s.full {
+				s.ops[i], _ = s.x.relaxed(o)
+			}
+			for _, i := range last {
+				s.ops[i] = s.full[i]
+			}
+			s.computeNeeds()
 		}
-	}
-	slices.SortFunc(byReturn, func(a, b int) int { return cmp.Compare(s.ops[b].Return, s.ops[a].Return) })
-	original := s.ops
-	for size := 4; size < len(byReturn) && !s.budget.Stopped(); size *= 2 {
-		keep := make([]bool, len(s.ops))
-		for _, i := range byReturn[:size] {
+		keep := slices.Clone(s.fixed)
+		for _, i := range last {
 			keep[i] = true
 		}
-		s.ops = s.relaxOthers(original, keep)
-		s.computeNeeds()
-		for i := range keep {
-			keep[i] = keep[i] || s.fixed[i]
-		}
-		spec.AddNeeded(keep, s.needs)
-		if s.illegal(selectKept(s.ops, keep), probeSteps) {
+		if spec.AddNeeded(keep, s.needs); s.illegalPart(spec.Kept(keep)) {
 			return keep
 		}
 	}
-	s.ops = original
-	s.computeNeeds()
-	keep := make([]bool, len(s.ops))
-	for i := range keep {
-		keep[i] = true
-	}
-	return keep
-}
-
-// relaxOthers replaces each operation that is not kept by a relaxed operation,
-// see object.relax.
-func (s *shrinker[S, In, Out]) relaxOthers(ops []spec.Op[In, Out], keep []bool) []spec.Op[In, Out] {
-	if s.x.relax == nil {
-		return ops
-	}
-	out := slices.Clone(ops)
-	for i := range out {
-		if o, ok := s.x.relax(out[i]); ok && !keep[i] {
-			out[i] = o
-		}
-	}
-	return out
-}
-
-// minimizeWitness makes a witness as small as possible, with Zeller's delta
-// debugging. After this, no single operation can be removed from the witness,
-// not even together with the operations that need it.
-func (s *shrinker[S, In, Out]) minimizeWitness(keep []bool) []bool {
-	for parts := 2; ; {
-		var loose []int
-		for i := range keep {
-			if keep[i] && !s.fixed[i] && s.ops[i].Return != s.culprit {
-				loose = append(loose, i)
-			}
-		}
-		if len(loose) == 0 {
-			return keep
-		}
-		parts = min(parts, len(loose))
-		smaller := s.removePart(keep, loose, parts)
-		switch {
-		case smaller != nil:
-			keep, parts = smaller, max(parts-1, 2)
-		case parts == len(loose):
-			return keep
-		default:
-			parts *= 2
-		}
-	}
-}
-
-// removePart returns a smaller illegal part of the history, or nil if it finds
-// none. removePart divides the operations in `loose` into parts, and tries to
-// remove one of these parts.
-func (s *shrinker[S, In, Out]) removePart(keep []bool, loose []int, parts int) []bool {
-	for p := range parts {
-		if s.budget.Stopped() {
-			return nil
-		}
-		try := slices.Clone(keep)
-		for _, i := range loose[p*len(loose)/parts : (p+1)*len(loose)/parts] {
-			try[i] = false
-		}
-		spec.DropUnsupported(try, s.needs)
-		if s.illegal(selectKept(s.ops, try), probeSteps) {
-			return try
-		}
-	}
-	return nil
+	copy(s.ops, s.full)
+	return s.keepAll()
 }
 
 // restoreRelaxed restores relaxed operations if all operations that the
@@ -337,18 +285,18 @@ func (s *shrinker[S, In, Out]) restoreRelaxed(keep []bool) (some bool) {
 	if s.x.relax == nil {
 		return false
 	}
-	for i := range s.ops {
-		if _, can := s.x.relax(s.full[i]); !keep[i] || !can {
+	kept := spec.Kept(keep)
+	for _, i := range kept {
+		if _, can := s.x.relax(s.full[i]); !can {
 			continue
 		}
 		now := s.ops[i]
 		s.ops[i] = s.full[i]
-		s.computeNeeds()
-		if s.isUnsupported(i, keep) || !s.illegal(selectKept(s.ops, keep), probeSteps) {
+		if s.computeNeeds(); s.isUnsupported(i, keep) || !s.illegalPart(kept) {
 			s.ops[i] = now
-			continue
+		} else {
+			some = true
 		}
-		some = true
 	}
 	s.computeNeeds()
 	return some
@@ -356,11 +304,11 @@ func (s *shrinker[S, In, Out]) restoreRelaxed(keep []bool) (some bool) {
 
 // isUnsupported reports whether an operation needs another operation that is
 // not in the candidate.
-func (s *shrinker[S, In, Out]) isUnsupported(i int, keep []bool) bool {
+func (s *shrinker[S, In, Out]) isUnsupported(i int32, keep []bool) bool {
 	if slices.ContainsFunc(s.needs[i], func(j int32) bool { return !keep[j] }) {
 		return true
 	}
-	return s.part && slices.ContainsFunc(s.x.wholeNeeds()[s.origin[i]], func(j int32) bool {
+	return s.part && slices.ContainsFunc(s.x.needsOf(s.origin[i]), func(j int32) bool {
 		at, there := slices.BinarySearch(s.origin, j)
 		return !there || !keep[at]
 	})
@@ -368,18 +316,10 @@ func (s *shrinker[S, In, Out]) isUnsupported(i int, keep []bool) bool {
 
 // relaxKept relaxes each kept operation if the candidate is still illegal after
 // this change, and reports whether it relaxed any.
-func (s *shrinker[S, In, Out]) relaxKept(keep []bool) (some bool) {
-	if s.x.relax == nil {
-		return false
-	}
-	for i := range s.ops {
-		was := s.ops[i]
-		o, can := s.x.relax(was)
-		if !keep[i] || !can {
-			continue
-		}
-		s.ops[i] = o
-		if s.illegal(selectKept(s.ops, keep), probeSteps) {
+func (s *shrinker[S, In, Out]) relaxKept(kept []int32) (some bool) {
+	for _, i := range kept {
+		was, can := s.ops[i], false
+		if s.ops[i], can = s.x.relaxed(was); can && s.illegalPart(kept) {
 			some = true
 		} else {
 			s.ops[i] = was

@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
+	"github.com/capstan-dev/capstan/checker/internal/ranks"
 	"github.com/capstan-dev/capstan/history"
 )
 
@@ -71,13 +69,20 @@ func (x *object[S, In, Out]) buildWitnesses(d decision, sc *timeline, b spec.Bud
 			known = min(known, s.culprit)
 		}
 	}
-	if len(out) == 0 {
-		s := &shrinker[S, In, Out]{x: x, budget: b}
-		s.cutAfterFault(d.frontier, len(d.conflicts) == 0 && d.frontier != spec.Never)
+	if b.Steps = probeSteps; len(out) == 0 {
+		s := x.fromHistory(func(o *spec.Op[In, Out]) bool { // see spec.Finding
+			return len(d.conflicts) > 0 || d.frontier == spec.Never || o.Call <= d.frontier && o.Return > d.frontier
+		}, b)
 		s.runSafely(s.shrinkWithExcuses)
 		out = append(out, x.buildWitness(s, sc))
-	} else if s, ok := x.faultBefore(known, b); ok {
-		out = append(out[:min(len(out), most-1)], x.buildWitness(s, sc))
+	} else if x.isIllegal(x.until(x.ops, known-1), b) { // the special deciders need not find the earliest violation
+		s := x.fromHistory(func(o *spec.Op[In, Out]) bool { return o.Return < known }, b)
+		if !s.needsTooMany() {
+			s.runSafely(s.shrinkWithExcuses)
+		}
+		if s.shrunk {
+			out = append(out[:min(len(out), most-1)], x.buildWitness(s, sc))
+		}
 	}
 	slices.SortStableFunc(out, byTime)
 	markCascades(out)
@@ -98,132 +103,10 @@ func markCascades(ws []*witness) {
 	}
 }
 
-// fromConflict turns the conflict c, which a decider found, into a candidate
-// for a witness. The candidate has the operations of the conflict, and all
-// operations that these operations need. ok is false if all operations of the
-// candidate together have a legal order.
-func (x *object[S, In, Out]) fromConflict(c spec.Conflict, b spec.Budget) (s *shrinker[S, In, Out], ok bool) {
-	s = &shrinker[S, In, Out]{x: x, budget: b, candidate: candidate[In, Out]{say: c.Explanation, culprit: -1}}
-	if !s.startWithNeeded(c) {
-		// There are too many operations to show, for example because a read of
-		// a counter needs all adds. So it is clearer to show only the
-		// operations of the conflict, with the decider's explanation.
-		s.startWithConflict(c)
-		s.shrunk = true
-		return s, s.illegal(s.ops, probeSteps)
-	}
-	if !s.illegal(s.ops, probeSteps) {
-		return nil, false
-	}
-	if x.tell == nil {
-		s.must = mentionedOps(c.Explanation)
-	}
-	keep := make([]bool, len(s.ops))
-	for i := range keep {
-		keep[i] = true
-	}
-	s.runSafely(func() { s.computeNeeds(); s.shrinkCandidate(keep) })
-	return s, true
-}
-
-// startWithNeeded begins with the operations of a conflict, and all operations
-// that these operations need. If possible, it relaxes the needed operations,
-// because a relaxed operation needs nothing. If there are too many operations
-// to show, it returns false.
-func (s *shrinker[S, In, Out]) startWithNeeded(c spec.Conflict) bool {
-	s.part, s.origin = s.x.needs != nil, slices.Clone(c.Ops)
-	in := map[int32]bool{}
-	for _, i := range c.Ops {
-		in[i] = true
-	}
-	given := maps.Clone(in)
-	for _, i := range c.Blind {
-		given[i] = false
-	}
-	for n := 0; n < len(s.origin) && s.x.needs != nil; n++ {
-		i := s.origin[n]
-		if _, loose := s.relaxable(i); loose && !given[i] {
-			continue
-		}
-		for _, j := range s.x.wholeNeeds()[i] {
-			if !in[j] {
-				in[j] = true
-				s.origin = append(s.origin, j)
-			}
-		}
-		if len(s.origin) > len(c.Ops)+maxNeeded {
-			return false
-		}
-	}
-	slices.Sort(s.origin)
-	for _, i := range s.origin {
-		o := s.x.ops[i]
-		s.full = append(s.full, o)
-		if loose, ok := s.relaxable(i); ok && !given[i] {
-			o = loose
-		}
-		s.ops = append(s.ops, o)
-	}
-	return true
-}
-
-// mentionedOps returns the operations that a decider's explanation mentions.
-func mentionedOps(say string) map[int32]bool {
-	named := map[int32]bool{}
-	for _, m := range placeholder.FindAllStringSubmatch(say, -1) {
-		if m[1] != "" {
-			continue
-		}
-		for _, digits := range m[2:] {
-			if n, err := strconv.Atoi(digits); err == nil {
-				named[int32(n)] = true
-			}
-		}
-	}
-	return named
-}
-
-// maxNeeded is the maximum number of operations that are added to a conflict
-// because its operations need them.
-const maxNeeded = 300
-
-// startWithConflict begins with only the operations of a conflict.
-func (s *shrinker[S, In, Out]) startWithConflict(c spec.Conflict) {
-	s.origin = slices.Clone(c.Ops)
-	slices.Sort(s.origin)
-	s.ops = nil
-	for _, i := range s.origin {
-		s.ops = append(s.ops, s.x.ops[i])
-	}
-}
-
-func (s *shrinker[S, In, Out]) relaxable(i int32) (spec.Op[In, Out], bool) {
-	if s.x.relax == nil {
-		return s.x.ops[i], false
-	}
-	return s.x.relax(s.x.ops[i])
-}
-
-// wholeNeeds returns what each operation of the key needs, see object.needs.
-func (x *object[S, In, Out]) wholeNeeds() [][]int32 {
-	if x.needed == nil {
-		x.needed = x.needs(x.ops)
-	}
-	return x.needed
-}
-
 // findCulprit finds the completion that made a small witness illegal.
 func (s *shrinker[S, In, Out]) findCulprit() {
-	var returns []int64
-	for i := range s.ops {
-		if s.ops[i].Return < spec.Never {
-			returns = append(returns, s.ops[i].Return)
-		}
-	}
-	slices.Sort(returns)
-	for _, ret := range returns {
-		s.culprit = ret
-		if s.illegal(s.candidatePrefix(ret), probeSteps) {
+	for _, i := range spec.NewTimeline(s.ops, ranks.Upto(len(s.ops))).Returns {
+		if s.culprit = s.ops[i].Return; s.illegal(s.x.until(s.ops, s.culprit)) {
 			return
 		}
 	}
@@ -250,7 +133,7 @@ func (x *object[S, In, Out]) buildWitness(s *shrinker[S, In, Out], sc *timeline)
 		faults = t.describeFaultBetween(sc.windows, w)
 	}
 	w.text += faults
-	slices.SortStableFunc(w.ops, byCall)
+	slices.SortStableFunc(w.ops, func(a, b shownOp) int { return cmp.Compare(a.call, b.call) })
 	return w
 }
 
@@ -270,29 +153,9 @@ func (x *object[S, In, Out]) explanation(s *shrinker[S, In, Out], t describer, w
 		}
 	}
 	if text := t.fillPlaceholders(s.say, w.ops, x.values); text != "" {
-		return sentence(text) + s.suffix
+		return text + "." + s.suffix
 	}
 	return t.listOps(w.ops) + describeLongestOrder(x.model, s.ops, w.ops[:len(s.ops)]) + s.suffix
-}
-
-func sentence(s string) string {
-	if strings.HasSuffix(s, ".") {
-		return s
-	}
-	return s + "."
-}
-
-// runSafely calls `shrink`. If `shrink` panics, runSafely restores the
-// candidate. Such a bug must not turn a violation into "unknown".
-func (s *shrinker[S, In, Out]) runSafely(shrink func()) {
-	before := s.candidate
-	before.ops = slices.Clone(s.ops)
-	defer func() {
-		if recover() != nil {
-			s.candidate = before
-		}
-	}()
-	shrink()
 }
 
 // witnessData is a witness in the form in which the report draws it.

@@ -1,7 +1,6 @@
 package linear
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"regexp"
@@ -97,6 +96,15 @@ func describeAnswer(o *shownOp) string {
 	return describeCaller(o) + " → " + shortenValue(jsonvalue.Canonical(o.out))
 }
 
+// describeOutcome is like describeAnswer, for a text that does not say otherwise whether
+// the operation succeeded. Only a cas can be in a witness although it failed.
+func describeOutcome(o *shownOp) string {
+	if o.pair.Outcome() == history.Fail {
+		return "failed " + describeAnswer(o)
+	}
+	return describeAnswer(o)
+}
+
 func (t describer) formatTime(e *history.Event) string {
 	if t.timeless {
 		return fmt.Sprintf("event %d", e.Index)
@@ -113,12 +121,6 @@ func (t describer) returned(o *shownOp) string {
 	return "the end"
 }
 
-// timeBefore returns a text like "2.7 ms before". The text contains the time
-// from the completion of `a` to the invocation of `b`.
-func (t describer) timeBefore(a, b *shownOp) string {
-	return strings.TrimSpace(t.timeBetween(a, b) + " before")
-}
-
 // timeBetween returns the time from the completion of `a` to the invocation of
 // `b`, for example "2.7 ms". If the history has no times, timeBetween returns
 // "".
@@ -131,46 +133,39 @@ func (t describer) timeBetween(a, b *shownOp) string {
 
 var placeholder = regexp.MustCompile(`\{(=?)(\d+)(?:<(\d+))?\}`)
 
+// mentionedOps returns the operations that a decider's explanation mentions.
+func mentionedOps(say string) (ids []int32) {
+	for _, m := range placeholder.FindAllStringSubmatch(say, -1) {
+		for _, digits := range m[2:] {
+			if n, err := strconv.Atoi(digits); err == nil && m[1] == "" {
+				ids = append(ids, int32(n))
+			}
+		}
+	}
+	return ids
+}
+
 // fillPlaceholders replaces the placeholders in a decider's explanation, see
 // spec.Conflict. If the explanation mentions an operation that is not in `ops`,
 // fillPlaceholders returns "".
 func (t describer) fillPlaceholders(say string, ops []shownOp, values *jsonvalue.Names) string {
-	missing := false
-	find := func(digits string) *shownOp {
-		n, err := strconv.Atoi(digits)
-		at := slices.IndexFunc(ops, func(o shownOp) bool { return int(o.at) == n })
-		if err != nil || at < 0 {
-			missing = true
-			return nil
-		}
-		return &ops[at]
+	shown := map[int32]*shownOp{}
+	for n := range ops {
+		shown[ops[n].at] = &ops[n]
 	}
-	text := placeholder.ReplaceAllStringFunc(say, func(s string) string {
-		m := placeholder.FindStringSubmatch(s)
-		if m[1] != "" {
-			n, err := strconv.Atoi(m[2])
-			missing = missing || err != nil || values == nil
-			if missing {
-				return ""
-			}
-			return shortenValue(values.Text(int32(n)))
-		}
-		a := find(m[2])
-		if m[3] == "" {
-			if a == nil {
-				return ""
-			}
-			return describeAnswer(a)
-		}
-		b := find(m[3])
-		if a == nil || b == nil {
-			return ""
-		}
-		return t.timeBetween(a, b)
-	})
-	if missing || say == "" {
+	if slices.ContainsFunc(mentionedOps(say), func(i int32) bool { return shown[i] == nil }) {
 		return ""
 	}
+	text := placeholder.ReplaceAllStringFunc(say, func(s string) string {
+		switch ids := mentionedOps(s); len(ids) {
+		case 1:
+			return describeAnswer(shown[ids[0]])
+		case 2:
+			return t.timeBetween(shown[ids[0]], shown[ids[1]])
+		}
+		v, _ := strconv.Atoi(strings.Trim(s, "{=}"))
+		return shortenValue(values.Text(int32(v)))
+	})
 	return strings.ReplaceAll(text, "  ", " ") // a time may be empty
 }
 
@@ -178,7 +173,7 @@ func (t describer) fillPlaceholders(say string, ops []shownOp, values *jsonvalue
 func (t describer) listOps(ops []shownOp) string {
 	const most = 12
 	if len(ops) == 1 {
-		return fmt.Sprintf("%s, which returned at %s, is not possible, whatever else happened.", describeAnswer(&ops[0]), t.returned(&ops[0]))
+		return fmt.Sprintf("%s, which returned at %s, is not possible, whatever else happened.", describeOutcome(&ops[0]), t.returned(&ops[0]))
 	}
 	var parts []string
 	for i := range ops[:min(len(ops), most)] {
@@ -189,7 +184,7 @@ func (t describer) listOps(ops []shownOp) string {
 		} else if e := o.pair.Complete; e != nil && e.Kind != history.Info {
 			until = "returned at " + t.returned(o)
 		}
-		parts = append(parts, fmt.Sprintf("%s began at %s and %s", strings.TrimSuffix(describeAnswer(o), ", still in flight"), t.began(o), until))
+		parts = append(parts, fmt.Sprintf("%s began at %s and %s", strings.TrimSuffix(describeOutcome(o), ", still in flight"), t.began(o), until))
 	}
 	s := fmt.Sprintf("no order of these %d operations is legal: %s", len(ops), strings.Join(parts, "; "))
 	if more := len(ops) - most; more > 0 {
@@ -202,26 +197,26 @@ func (t describer) listOps(ops []shownOp) string {
 // legal order of as many operations as possible, and names the operations that
 // cannot come next.
 func describeLongestOrder[S, In, Out any](m spec.Model[S, In, Out], ops []spec.Op[In, Out], show []shownOp) string {
-	const most = 10
-	if len(ops) < 2 || len(ops) > most || len(ops) != len(show) {
+	const most = 8 // all their orders are tried
+	if len(ops) < 2 || len(ops) > most {
 		return ""
 	}
 	best := longestOrder(m, ops)
-	if len(best) == len(ops) {
-		return ""
-	}
 	rest := []string{}
 	for i := range ops {
 		if !ops[i].Crashed && !slices.Contains(best, i) {
-			rest = append(rest, describeAnswer(&show[i]))
+			rest = append(rest, describeOutcome(&show[i]))
 		}
+	}
+	if len(rest) == 0 {
+		return ""
 	}
 	if len(best) == 0 {
 		return fmt.Sprintf(" Nothing can come first: not %s.", strings.Join(rest, ", nor "))
 	}
 	names := []string{}
 	for _, i := range best {
-		names = append(names, describeAnswer(&show[i]))
+		names = append(names, describeOutcome(&show[i]))
 	}
 	then := rest[0] + " cannot follow"
 	if len(rest) > 1 {
@@ -261,9 +256,7 @@ func longestOrder[S, In, Out any](m spec.Model[S, In, Out], ops []spec.Op[In, Ou
 			}
 		}
 	}
-	if len(ops) <= 8 { // there are at most 8! orders
-		try(0, m.Init)
-	}
+	try(0, m.Init)
 	return best
 }
 
@@ -318,5 +311,3 @@ func (t describer) describeFaultBetween(windows []history.Window, w *witness) st
 	}
 	return ""
 }
-
-func byCall(a, b shownOp) int { return cmp.Compare(a.call, b.call) }

@@ -1,8 +1,8 @@
-// Package ranks maps the values and times of a history to small consecutive
-// numbers, in linear time.
+// Package ranks numbers the values of a history, and orders its operations.
 package ranks
 
 import (
+	"cmp"
 	"math"
 	"slices"
 )
@@ -61,31 +61,42 @@ const (
 	small = 256
 )
 
+// Upto returns the numbers from 0 to n-1.
+func Upto(n int) []int32 {
+	all := make([]int32, n)
+	for i := range all {
+		all[i] = int32(i)
+	}
+	return all
+}
+
+// Sorted returns the items in ascending order of their keys, like Ascending.
+func Sorted(items []int32, key func(int32) int64) []int32 {
+	keys := make([]int64, len(items))
+	for n, i := range items {
+		keys[n] = key(i)
+	}
+	order := Ascending(keys)
+	for n, at := range order {
+		order[n] = items[at]
+	}
+	return order
+}
+
 // Ascending returns the positions of the keys in ascending order of the keys.
 // Equal keys keep their order. Ascending uses a radix sort, which is faster if
 // the keys are close together. The key math.MaxInt64 can stand for "never" and
 // does not make the sort slower.
 func Ascending(keys []int64) []int32 {
-	order := make([]int32, len(keys))
-	for i := range order {
-		order[i] = int32(i)
+	order := Upto(len(keys))
+	switch {
+	case slices.IsSorted(keys):
+	case len(keys) < small:
+		slices.SortStableFunc(order, func(a, b int32) int { return cmp.Compare(keys[a], keys[b]) })
+	default:
+		return radix(keys, order)
 	}
-	if slices.IsSorted(keys) {
-		return order
-	}
-	if len(keys) < small {
-		slices.SortStableFunc(order, func(a, b int32) int {
-			if keys[a] < keys[b] {
-				return -1
-			}
-			if keys[a] > keys[b] {
-				return 1
-			}
-			return 0
-		})
-		return order
-	}
-	return radix(keys, order)
+	return order
 }
 
 func radix(keys []int64, order []int32) []int32 {

@@ -60,3 +60,21 @@ func TestSlots(t *testing.T) {
 		t.Error("a value out of range has a slot")
 	}
 }
+
+func TestHeapAndSorted(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	key := func(i int32) int64 { return int64(i) }
+	var h Heap
+	var held []int32
+	for range 2000 {
+		if len(held) == 0 || r.IntN(5) < 3 {
+			held = append(held, r.Int32N(50))
+			h.Push(held[len(held)-1], key(held[len(held)-1]))
+			continue
+		}
+		if held = Sorted(held, key); !slices.IsSorted(held) || h.Pop() != held[0] {
+			t.Fatalf("the heap does not begin like %v", held)
+		}
+		held = held[1:]
+	}
+}

@@ -1,7 +1,6 @@
 package addremoveset
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -14,23 +13,6 @@ type illegalElement struct {
 	outcome
 }
 
-func (d *decider) conflicts(failed []illegalElement) []spec.Conflict {
-	slices.SortStableFunc(failed, func(a, b illegalElement) int {
-		return cmp.Compare(d.ops[a.failed].Return, d.ops[b.failed].Return)
-	})
-	var out []spec.Conflict
-	for _, f := range failed[:min(len(failed), spec.MaxConflicts)] {
-		out = append(out, d.conflict(f))
-	}
-	spec.SortConflicts(out)
-	return out
-}
-
-func (d *decider) conflict(f illegalElement) spec.Conflict {
-	among := d.shrinkElement(f)
-	return spec.NewConflict(d.ops, d.explainElement(f), among...)
-}
-
 // shrinkElement returns a small part of the element's operations that is
 // illegal by itself. It leaves out the operations that were called after the
 // failed operation had returned. It also leaves out the operations that
@@ -39,12 +21,15 @@ func (d *decider) conflict(f illegalElement) spec.Conflict {
 // them.
 func (d *decider) shrinkElement(f illegalElement) []int32 {
 	var all []int32
-	from, first := 0, min(d.ops[f.failed].Call, d.lastCall(f))
-	for _, i := range f.calls {
-		if d.ops[i].Call > d.ops[f.failed].Return || d.kinds[i] == anything {
+	from, first := 0, d.Ops[f.failed].Call
+	if last := f.lastFlip(); last >= 0 && !d.Ops[last].Crashed { // a crashed one can take effect at any later time
+		first = min(first, d.Ops[last].Call)
+	}
+	for _, i := range f.Calls {
+		if d.Ops[i].Call > d.Ops[f.failed].Return || d.kinds[i] == anything {
 			continue
 		}
-		if all = append(all, i); d.ops[i].Call < first {
+		if all = append(all, i); d.Ops[i].Call < first {
 			from = len(all)
 		}
 	}
@@ -88,14 +73,12 @@ func (d *decider) shortenOps(ops []int32, from int, cut func(ops []int32, at int
 	return nil
 }
 
-// lastCall returns the call time of the operation that flipped the element
-// last. If this operation crashed, it can take effect at any later time, so
-// lastCall returns Never.
-func (d *decider) lastCall(f illegalElement) int64 {
-	if n := len(f.flips); n > 0 && !d.ops[f.flips[n-1].op].Crashed {
-		return d.ops[f.flips[n-1].op].Call
+// lastFlip returns the operation that flipped the element last, or -1.
+func (f outcome) lastFlip() int32 {
+	if len(f.flips) == 0 {
+		return -1
 	}
-	return spec.Never
+	return f.flips[len(f.flips)-1].op
 }
 
 // tailFrom returns a part of ops that begins with the operation at position
@@ -118,12 +101,12 @@ func (d *decider) lastCall(f illegalElement) int64 {
 // into the set. If the part is illegal both with `maybe` and without it, all
 // operations together are illegal.
 func (d *decider) tailFrom(ops []int32, at int) (part []int32, maybe int32) {
-	since := d.ops[ops[at]].Call
+	since := d.Ops[ops[at]].Call
 	balance, add, blind, busy := 0, int32(-1), false, false
 	for _, i := range ops[:at] {
 		k := d.kinds[i]
 		switch {
-		case d.ops[i].Return >= since:
+		case d.Ops[i].Return >= since:
 			busy = busy || !k.maybe()
 			if !k.reads() {
 				part = append(part, i)
@@ -135,7 +118,7 @@ func (d *decider) tailFrom(ops []int32, at int) (part []int32, maybe int32) {
 			balance++
 		}
 		blind = blind || k.blind()
-		if k.stateAfter() == 1 && !k.reads() && (add < 0 || d.ops[i].Return > d.ops[add].Return) {
+		if k.stateAfter() == 1 && !k.reads() && (add < 0 || d.Ops[i].Return > d.Ops[add].Return) {
 			add = i
 		}
 	}
@@ -156,7 +139,7 @@ func (d *decider) tailFrom(ops []int32, at int) (part []int32, maybe int32) {
 // exception: if the element was in the set at the time t, the part includes the
 // operation that had put it there.
 func (d *decider) tailAfterFlips(f illegalElement, ops []int32, at int) []int32 {
-	since := d.ops[ops[at]].Call
+	since := d.Ops[ops[at]].Call
 	n := 0
 	before := map[int32]bool{}
 	for ; n < len(f.flips) && f.flips[n].at < since; n++ {
@@ -164,7 +147,7 @@ func (d *decider) tailAfterFlips(f illegalElement, ops []int32, at int) []int32 
 	}
 	var part []int32
 	for _, i := range ops[:at] {
-		if d.ops[i].Return >= since && !d.kinds[i].reads() && !before[i] {
+		if d.Ops[i].Return >= since && !d.kinds[i].reads() && !before[i] {
 			part = append(part, i)
 		}
 	}
@@ -175,42 +158,25 @@ func (d *decider) tailAfterFlips(f illegalElement, ops []int32, at int) []int32 
 }
 
 func (d *decider) isIllegal(part []int32) bool {
-	return d.decideElement(d.subElement(part)).failed >= 0
+	return d.decideElement(spec.NewTimeline(d.Ops, part)).failed >= 0
 }
 
 // maxMinimized is the maximum number of operations that minimizePart accepts.
 const maxMinimized = 400
 
-// minimizePart removes reads and crashed operations one by one, if the rest
-// stays illegal.
+// minimizePart removes reads and crashed operations one by one, if the rest stays
+// illegal. It keeps the crashed operations that could make the failed one legal,
+// because the conflict would prove nothing without them.
 func (d *decider) minimizePart(part []int32, f illegalElement) []int32 {
-	last := int32(-1)
-	if n := len(f.flips); n > 0 {
-		last = f.flips[n-1].op
-	}
-	if len(part) > maxMinimized {
-		return part
-	}
-	for k := len(part) - 1; k >= 0; k-- {
-		i := part[k]
-		if i == f.failed || i == last || !d.kinds[i].reads() && !d.kinds[i].maybe() {
-			continue
-		}
-		if d.kinds[i].maybe() && d.wouldHelp(i, f) {
-			continue
-		}
-		if rest := slices.Delete(slices.Clone(part), k, k+1); d.isIllegal(rest) {
-			part = rest
+	for n := len(part) - 1; n >= 0 && len(part) <= maxMinimized; n-- {
+		i, k := part[n], d.kinds[part[n]]
+		if i != f.failed && i != f.lastFlip() && (k.reads() || k.maybe() && k.stateAfter() != d.missingState(f)) {
+			if rest := slices.Concat(part[:n], part[n+1:]); d.isIllegal(rest) {
+				part = rest
+			}
 		}
 	}
 	return part
-}
-
-// wouldHelp reports whether the crashed operation i could make the failed
-// operation legal. minimizePart must keep this operation, because the conflict
-// would prove nothing without it.
-func (d *decider) wouldHelp(i int32, f illegalElement) bool {
-	return d.kinds[i].stateAfter() == d.missingState(f)
 }
 
 // missingState returns the state that the element should have had before the
@@ -224,26 +190,21 @@ func (d *decider) missingState(f illegalElement) int {
 }
 
 func (d *decider) explainElement(f illegalElement) string {
-	x, v := f.failed, d.ops[f.failed].In.V
-	text := fmt.Sprintf("{%d} found {=%d} there", x, v)
-	if k := d.kinds[x]; k == readAbsent || k == flipUp {
-		text = fmt.Sprintf("{%d} found {=%d} not there", x, v)
-	}
-	did, lacked := "added", "removed"
+	x, last := f.failed, f.lastFlip()
+	found, did, lacked := "not there", "added", "removed"
 	if d.missingState(f) == 1 {
-		did, lacked = "removed", "added"
+		found, did, lacked = "there", "removed", "added"
 	}
-	again := ""
-	if n := len(f.flips); n > 0 {
-		last := f.flips[n-1].op
-		text += fmt.Sprintf(", but {%d} had %s it", last, did)
-		if d.ops[last].Return < d.ops[x].Call {
-			text += fmt.Sprintf(" and returned {%d<%d} before", last, x)
-		}
-		if n > 1 {
-			again = " again"
-		}
-		return text + fmt.Sprintf(", and nothing that began before {%d} returned can have %s it%s since", x, lacked, again)
+	text := fmt.Sprintf("{%d} found {=%d} %s, but ", x, d.Ops[x].In.V, found)
+	nothing := fmt.Sprintf("nothing that began before {%d} returned can have %s it", x, lacked)
+	if last < 0 {
+		return text + nothing
 	}
-	return text + fmt.Sprintf(", but nothing that began before {%d} returned can have %s it", x, lacked)
+	if text += fmt.Sprintf("{%d} had %s it", last, did); d.Ops[last].Return < d.Ops[x].Call {
+		text += fmt.Sprintf(" and returned {%d<%d} before", last, x)
+	}
+	if len(f.flips) > 1 {
+		nothing += " again"
+	}
+	return text + ", and " + nothing + " since"
 }

@@ -42,14 +42,8 @@ func Model() spec.Model[[]int32, In, Out] {
 			return []Out{{OK: there, Known: true}}
 		},
 		Pure:  func(in In, out Out) bool { return kindOf(in, out, false) <= readPresent },
-		Equal: func(a, b []int32) bool { return slices.Equal(a, b) },
-		Hash: func(s []int32) uint64 {
-			h := uint64(len(s))
-			for _, v := range s {
-				h = (h ^ uint64(uint32(v))) * 0x9e3779b97f4a7c15
-			}
-			return h
-		},
+		Equal: slices.Equal[[]int32],
+		Hash:  spec.HashAll,
 		Object: func() func(In, Out) bool {
 			there := map[int32]bool{}
 			return func(in In, out Out) bool {

@@ -1,7 +1,6 @@
 package addremoveset
 
 import (
-	"cmp"
 	"math/bits"
 	"slices"
 
@@ -24,18 +23,17 @@ type state struct {
 	took  [2]int32 // how many crashed operations have flipped the element to absent, and to present
 }
 
-// path is a linked list of the n flips that led to a state, with the last flip
-// first.
+// path is a linked list of flips, with the last one first.
 type path struct {
 	flip
 	before *path
-	n      int
 }
 
 // branch is a state together with the flips that led to it.
 type branch struct {
 	state
-	path *path
+	path  *path
+	flips int
 }
 
 type searcher struct {
@@ -48,6 +46,7 @@ type searcher struct {
 	spare    []branch
 	seen     map[state]bool // the states of next, if there are many
 	now      int64
+	crowded  bool // there are too few bits
 }
 
 // searchElement decides an element with blind operations. The answer of a blind
@@ -61,45 +60,28 @@ type searcher struct {
 // operations that have returned, so there are few different states.
 func (d *decider) searchElement(e element) outcome {
 	s := &searcher{decider: d, frontier: make([]branch, 1)}
-	if d.bits == nil {
-		d.bits = make([]uint8, len(d.ops))
-	}
-	next := 0
-	for n, x := range e.returns {
-		if n&255 == 255 && d.b.Stopped() {
-			return outcome{failed: -1, why: spec.OutOfTime}
+	for x := range spec.Sweep(d.Ops, e, d.b, s.addCalled) {
+		if s.crowded {
+			return outcome{failed: -1, why: "more than 64 operations on one element, with unknown answers, were in flight"}
 		}
-		s.now = d.ops[x].Return
-		for ; next < len(e.calls) && d.ops[e.calls[next]].Call <= s.now; next++ {
-			i := e.calls[next]
-			switch k := d.kinds[i]; {
-			case k.maybe():
-				s.crashed[k.stateAfter()] = append(s.crashed[k.stateAfter()], i)
-			case k != anything && s.taken == ^uint64(0):
-				return outcome{failed: -1, why: "more than 64 operations on one element, with unknown answers, were in flight"}
-			case k != anything:
-				d.bits[i] = uint8(bits.TrailingZeros64(^s.taken))
-				s.addPending(i, int(d.bits[i]))
-			}
-		}
-		if d.kinds[x] == anything || d.ops[x].Crashed {
+		if s.now = d.Ops[x].Return; d.kinds[x] == anything {
 			continue
 		}
 		last := s.frontier
 		s.next, s.seen = s.spare[:0], nil
 		for _, w := range last {
-			s.completeOp(w.state, w.path, x, int(d.bits[x]))
+			s.completeOp(w, x)
 		}
 		s.pruneBranches()
 		if d.steps -= int64(len(s.next)); d.steps < 0 || len(s.next) > maxFrontier {
 			return outcome{failed: -1, why: spec.OutOfSteps}
 		}
 		if len(s.next) == 0 {
-			return outcome{failed: x, flips: flipsOf(fewestFlips(last))}
+			return outcome{failed: x, flips: fewestFlips(last)}
 		}
 		s.frontier, s.spare, s.taken = s.next, last, s.taken&^(1<<d.bits[x])
 	}
-	return outcome{failed: -1, flips: flipsOf(fewestFlips(s.frontier))}
+	return outcome{failed: -1, flips: fewestFlips(s.frontier)}
 }
 
 // maxPruned is the maximum number of branches that pruneBranches compares.
@@ -137,55 +119,51 @@ func (s *searcher) pruneBranches() {
 	s.next = kept
 }
 
-// addPending adds operation i to the pending operations. The given bit then
-// stands for operation i.
-func (s *searcher) addPending(i int32, bit int) {
-	s.pending[bit], s.taken = i, s.taken|1<<bit
-	k := s.kinds[i]
-	if k.flips() {
-		return
+func (s *searcher) addCalled(i int32) {
+	switch k := s.kinds[i]; {
+	case k == anything:
+	case k.maybe():
+		s.crashed[k.stateAfter()] = append(s.crashed[k.stateAfter()], i)
+	case s.taken == ^uint64(0):
+		s.crowded = true
+	default:
+		s.addPending(i, bits.TrailingZeros64(^s.taken))
 	}
+}
+
+// addPending lets a bit stand for operation i.
+func (s *searcher) addPending(i int32, bit int) {
+	s.pending[bit], s.bits[i], s.taken = i, uint8(bit), s.taken|1<<bit
+	k := s.kinds[i]
 	for n := range s.frontier {
-		if w := &s.frontier[n]; w.there == k.stateAfter() {
+		if w := &s.frontier[n]; !k.flips() && w.there == k.stateAfter() {
 			w.fine |= 1 << bit
 		}
 	}
 }
 
 // completeOp adds the branches that are possible after operation x has ended:
-// one for each useful way in which x can have taken effect. bit is the number
-// of the bit that stands for x.
-func (s *searcher) completeOp(st state, p *path, x int32, bit int) {
-	k, mask := s.kinds[x], uint64(1)<<bit
+// one for each useful way in which x can have taken effect.
+func (s *searcher) completeOp(w branch, x int32) {
+	k, mask := s.kinds[x], uint64(1)<<s.bits[x]
 	to := k.stateAfter()
-	done := func(st state, p *path) {
-		st.fine, st.used = st.fine&^mask, st.used&^mask
-		s.addBranch(branch{st, p})
+	done := func(w branch) {
+		w.fine, w.used = w.fine&^mask, w.used&^mask
+		s.addBranch(w)
 	}
-	if st.used&mask != 0 {
-		done(st, p)
-		return
-	}
-	if st.fine&mask != 0 {
-		done(st, p)
+	if (w.used|w.fine)&mask != 0 {
+		done(w)
 	} else if !k.flips() {
-		s.tryFlips(st, p, to, done)
+		s.tryFlips(w, to, done)
 	}
-	if k.reads() {
-		return
-	}
-	// x may also flip the element itself. This is the last chance for the flip,
-	// because x ends now.
-	itself := func(st state, p *path) {
-		if st.used&mask == 0 {
-			st, p = s.applyFlip(st, p, to, x, mask)
-		}
-		done(st, p)
-	}
-	if st.there != to {
-		itself(st, p)
-	} else {
-		s.tryFlips(st, p, 1-to, itself)
+	// x may also flip the element itself. This is its last chance.
+	itself := func(w branch) { done(s.applyFlip(w, x)) }
+	switch {
+	case k.reads() || w.used&mask != 0:
+	case w.there != to:
+		itself(w)
+	default:
+		s.tryFlips(w, 1-to, itself)
 	}
 }
 
@@ -218,63 +196,50 @@ func (s *searcher) addBranch(w branch) {
 // first among the operations that must flip the element. If a blind operation
 // returns earlier, tryFlips also tries the first blind operation. tryFlips
 // tries a crashed operation only if there is no other operation.
-func (s *searcher) tryFlips(st state, p *path, to int, then func(state, *path)) {
-	known, blind := -1, -1
-	for left := s.taken &^ st.used; left != 0; left &= left - 1 {
-		b := bits.TrailingZeros64(left)
-		i := s.pending[b]
+func (s *searcher) tryFlips(w branch, to int, then func(branch)) {
+	known, blind := int32(-1), int32(-1)
+	sooner := func(i, than int32) bool { return than < 0 || s.Ops[i].Return < s.Ops[than].Return }
+	for left := s.taken &^ w.used; left != 0; left &= left - 1 {
+		i := s.pending[bits.TrailingZeros64(left)]
 		switch k := s.kinds[i]; {
-		case k.reads() || k.stateAfter() != to:
-		case k.flips() && (known < 0 || s.ops[i].Return < s.ops[s.pending[known]].Return):
-			known = b
-		case k.blind() && (blind < 0 || s.ops[i].Return < s.ops[s.pending[blind]].Return):
-			blind = b
+		case k.stateAfter() != to:
+		case k.flips() && sooner(i, known):
+			known = i
+		case k.blind() && sooner(i, blind):
+			blind = i
 		}
 	}
 	if known >= 0 {
-		next, path := s.applyFlip(st, p, to, s.pending[known], 1<<known)
-		then(next, path)
+		then(s.applyFlip(w, known))
 	}
-	if blind >= 0 && (known < 0 || s.ops[s.pending[blind]].Return < s.ops[s.pending[known]].Return) {
-		next, path := s.applyFlip(st, p, to, s.pending[blind], 1<<blind)
-		then(next, path)
+	if blind >= 0 && sooner(blind, known) {
+		then(s.applyFlip(w, blind))
 	}
-	if n := st.took[to]; known < 0 && blind < 0 && int(n) < len(s.crashed[to]) {
-		next, path := s.applyFlip(st, p, to, s.crashed[to][n], 0)
-		next.took[to]++
-		then(next, path)
+	if n := w.took[to]; known < 0 && blind < 0 && int(n) < len(s.crashed[to]) {
+		then(s.applyFlip(w, s.crashed[to][n]))
 	}
 }
 
-func (s *searcher) applyFlip(st state, p *path, to int, i int32, mask uint64) (state, *path) {
-	st.there = to
-	st.used |= mask
+func (s *searcher) applyFlip(w branch, i int32) branch {
+	if w.there = s.kinds[i].stateAfter(); s.kinds[i].maybe() {
+		w.took[w.there]++
+	} else {
+		w.used |= 1 << s.bits[i]
+	}
 	for left := s.taken; left != 0; left &= left - 1 {
 		b := bits.TrailingZeros64(left)
-		if k := s.kinds[s.pending[b]]; !k.flips() && k.stateAfter() == to {
-			st.fine |= 1 << b
+		if k := s.kinds[s.pending[b]]; !k.flips() && k.stateAfter() == w.there {
+			w.fine |= 1 << b
 		}
 	}
-	return st, &path{flip{i, s.now}, p, p.flipCount() + 1}
+	return branch{w.state, &path{flip{i, s.now}, w.path}, w.flips + 1}
 }
 
-func fewestFlips(frontier []branch) *path {
-	return slices.MinFunc(frontier, func(a, b branch) int { return cmp.Compare(a.path.flipCount(), b.path.flipCount()) }).path
-}
-
-func (p *path) flipCount() int {
-	if p == nil {
-		return 0
-	}
-	return p.n
-}
-
-func flipsOf(p *path) []flip {
-	n := p.flipCount()
-	list := make([]flip, n)
-	for q := p; q != nil; q = q.before {
-		n--
-		list[n] = q.flip
+func fewestFlips(frontier []branch) []flip {
+	w := slices.MinFunc(frontier, func(a, b branch) int { return a.flips - b.flips })
+	list := make([]flip, w.flips)
+	for n, p := w.flips-1, w.path; p != nil; n, p = n-1, p.before {
+		list[n] = p.flip
 	}
 	return list
 }

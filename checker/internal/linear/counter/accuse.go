@@ -3,24 +3,20 @@ package counter
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
+	"sort"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
+	"github.com/capstan-dev/capstan/checker/internal/ranks"
 )
 
-const (
-	smallConflict = 4 // the largest conflict for which explainBound does not look for a smaller one
-)
-
-// bound is a read that returned an impossible sum, and the limit that this sum
-// breaks.
-type bound struct {
+// violation is a read that returned an impossible sum.
+type violation struct {
 	read  int32
-	after int32 // the earlier read from which the limit follows, or none
-	high  bool  // the sum is above the limit, not below it
-	odd   bool  // all adds have the delta `limit`, and the sum is no multiple of it
-	limit int64
+	after int32 // the earlier read whose limit it breaks, or none
+	need  int64 // the sign of the adds that could make it legal; 0 if no number of them can
 }
 
 const none int32 = -1
@@ -41,344 +37,228 @@ const none int32 = -1
 // operation limits the difference between the sums at two times. The history is
 // illegal only if some of these differences contradict each other, and then
 // some read also breaks one of the three limits above.
-func findViolations(ops []op, s *sweep, unit, sign int64) []spec.Conflict {
-	w := &boundChecker{ops: ops, sign: sign, byCall: s.byCall, byReturn: s.byReturn}
-	w.checkSums()
-	if unit != 0 {
-		for _, i := range s.byReturn {
-			if o := &ops[i]; o.In.Verb == Read && (o.Out%unit != 0 || o.Out/unit < 0) {
-				w.bounds = append(w.bounds, bound{read: i, after: none, odd: true, limit: unit})
+func (d *decider) findViolations() bool {
+	all := d.checkSums()
+	wrong := map[int32]bool{} // reads that are impossible regardless of earlier ones
+	for _, v := range all {
+		wrong[v.read] = v.need != -d.sign
+	}
+	if d.sign != 0 { // these conflicts are shorter, so they come first
+		all = append(d.checkEarlierReads(wrong), all...)
+	}
+	slices.SortStableFunc(all, func(a, b violation) int { return cmp.Compare(d.Ops[a.read].Return, d.Ops[b.read].Return) })
+	told := map[int32]bool{}
+	for _, v := range all {
+		if !told[v.read] && len(told) < spec.MaxConflicts {
+			told[v.read] = true
+			say, among := d.explain(v)
+			d.RefuteAt(d.Ops[v.read].Return, say, append(among, v.read)...)
+		}
+	}
+	return d.Refuted()
+}
+
+// eachRead yields the reads in the order of their calls. Before each one, it passes
+// the operations that have returned by then to `returned`.
+func (d *decider) eachRead(returned func(int32)) iter.Seq[int32] {
+	return func(yield func(int32) bool) {
+		returns := d.Returns
+		for _, i := range d.Calls {
+			for ; len(returns) > 0 && d.Ops[returns[0]].Return < d.Ops[i].Call; returns = returns[1:] {
+				returned(returns[0])
+			}
+			if isAnsweredRead(&d.Ops[i]) && !yield(i) {
+				return
 			}
 		}
 	}
-	w.checkEarlierReads()
-	slices.SortStableFunc(w.bounds, func(a, b bound) int { return cmp.Compare(ops[a.read].Return, ops[b.read].Return) })
-	seen := map[int32]bool{}
-	var out []spec.Conflict
-	for _, b := range w.bounds {
-		if !seen[b.read] && len(out) < spec.MaxConflicts {
-			seen[b.read] = true
-			out = append(out, w.explainBound(b))
-		}
-	}
-	return out
 }
 
-type boundChecker struct {
-	ops              []op
-	sign             int64
-	byCall, byReturn []int32
-	bounds           []bound
-}
-
-// checkSums finds reads that break one of the first two limits of
-// findViolations.
-func (w *boundChecker) checkSums() {
-	type sums struct{ plus, minus int64 }
-	count := func(s *sums, i int32) {
-		if o := &w.ops[i]; o.In.Verb == Add {
-			s.plus += max(o.In.Delta, 0)
-			s.minus += min(o.In.Delta, 0)
+// checkSums finds the reads that break one of the first two limits, or whose sum is no
+// multiple of the unit.
+func (d *decider) checkSums() (found []violation) {
+	var plus, minus int64
+	count := func(i int32) {
+		if in := d.Ops[i].In; in.Verb == Add {
+			plus, minus = plus+max(in.Delta, 0), minus+min(in.Delta, 0)
 		}
 	}
-	returned := make([]sums, len(w.ops)) // by read: the sums of the adds that returned before its call
-	var before, called sums
-	k := 0
-	for _, i := range w.byCall {
-		for ; k < len(w.byReturn) && w.ops[w.byReturn[k]].Return < w.ops[i].Call; k++ {
-			count(&before, w.byReturn[k])
-		}
-		returned[i] = before
+	returned := make([]struct{ plus, minus int64 }, len(d.Ops))
+	for i := range d.eachRead(count) {
+		returned[i].plus, returned[i].minus = plus, minus
 	}
-	k = 0
-	for _, i := range w.byReturn {
-		o := &w.ops[i]
-		for ; k < len(w.byCall) && w.ops[w.byCall[k]].Call <= o.Return; k++ {
-			count(&called, w.byCall[k])
-		}
-		if o.In.Verb == Add {
+	plus, minus = 0, 0
+	for i := range spec.Sweep(d.Ops, d.Timeline, spec.Budget{}, count) {
+		o := &d.Ops[i]
+		switch {
+		case o.In.Verb == Add:
 			continue
+		case o.Out < returned[i].plus+minus:
+			found = append(found, violation{i, none, -1})
+		case o.Out > plus+returned[i].minus:
+			found = append(found, violation{i, none, 1})
 		}
-		if least := returned[i].plus + called.minus; o.Out < least {
-			w.bounds = append(w.bounds, bound{read: i, after: none, high: false, limit: least})
-		}
-		if greatest := called.plus + returned[i].minus; o.Out > greatest {
-			w.bounds = append(w.bounds, bound{read: i, after: none, high: true, limit: greatest})
+		if d.unit != 0 && (o.Out%d.unit != 0 || o.Out/d.unit < 0) {
+			found = append(found, violation{i, none, 0})
 		}
 	}
+	return found
 }
 
-// checkEarlierReads finds reads that break the limit of an earlier read. It
-// does nothing if the adds have different signs. The bounds that it finds come
-// before the other bounds, because their conflicts are shorter. Earlier reads
-// that returned too much are ignored, because they are impossible themselves.
-func (w *boundChecker) checkEarlierReads() {
-	if w.sign == 0 {
-		return
+// checkEarlierReads finds the reads that break the third limit. An add raises the
+// limits of the reads that returned before its call. So once the limit of a read is
+// below that of an earlier read, it stays there, and can be forgotten.
+func (d *decider) checkEarlierReads(wrong map[int32]bool) (found []violation) {
+	type limit struct {
+		read int32
+		rise int64 // how much higher it is than the limit before it
 	}
-	wrong := map[int32]bool{}
-	for _, b := range w.bounds {
-		wrong[b.read] = b.odd || b.high == (w.sign > 0)
-	}
-	var reads []int32 // sorted by return time
-	for _, i := range w.byReturn {
-		if w.ops[i].In.Verb == Read && !wrong[i] {
-			reads = append(reads, i)
-		}
-	}
-	t := newMaxima(len(reads))
-	var found []bound
-	k, inserted := 0, 0
-	for _, i := range w.byCall {
-		for ; k < len(w.byReturn) && w.ops[w.byReturn[k]].Return < w.ops[i].Call; k++ {
-			o := &w.ops[w.byReturn[k]]
-			if o.In.Verb == Read {
-				if wrong[w.byReturn[k]] {
-					continue
-				}
-				t.raiseRange(inserted, inserted+1, w.seenSum(o)-math.MinInt64/2)
-				inserted++
-				continue
+	var limits []limit
+	highest := int64(0)
+	returned := func(i int32) {
+		o := &d.Ops[i]
+		if o.In.Verb == Read {
+			if sum := d.sign * clamp(o.Out); !wrong[i] && (limits == nil || sum >= highest) {
+				limits, highest = append(limits, limit{i, sum - highest}), sum
 			}
-			earlier, _ := slices.BinarySearchFunc(reads, o.Call, func(r int32, at int64) int { return cmp.Compare(w.ops[r].Return, at) })
-			t.raiseRange(0, earlier, w.sign*o.In.Delta)
+			return
 		}
-		if o := &w.ops[i]; o.In.Verb == Read && !o.Crashed && inserted > 0 {
-			if least, at := t.findGreatest(); w.seenSum(o) < least {
-				found = append(found, bound{read: i, after: reads[at]})
-			}
+		k := sort.Search(len(limits), func(k int) bool { return d.Ops[limits[k].read].Return >= o.Call })
+		if k == 0 {
+			return
 		}
-	}
-	w.bounds = append(found, w.bounds...)
-}
-
-// seenSum returns the answer of a read, with the opposite sign if the adds are
-// negative. If the sum is so large that no adds can reach it, seenSum returns a
-// smaller sum, so that later calculations cannot overflow.
-func (w *boundChecker) seenSum(o *op) int64 {
-	return w.sign * max(-math.MaxInt64/4, min(o.Out, math.MaxInt64/4))
-}
-
-// explainBound returns the conflict for a bound.
-func (w *boundChecker) explainBound(b bound) spec.Conflict {
-	sum := w.ops[b.read].Out
-	switch {
-	case b.odd:
-		return w.newConflict(b.read, fmt.Sprintf("{%d} returned %d, but all adds are of %d", b.read, sum, b.limit), []int32{b.read})
-	case b.after != none:
-		return w.explainMissingAdds(b)
-	}
-	out := w.explainAlone(b)
-	if len(out.Ops) <= smallConflict {
-		return out
-	}
-	if c, ok := w.explainSinceRead(b); ok && len(c.Ops) < len(out.Ops) {
-		return c
-	}
-	return out
-}
-
-// explainAlone explains why the sum of a read is impossible, without comparing
-// it with an earlier read. For example, if the sum is too high, the conflict
-// has all positive adds that were called before the read returned. It also has
-// negative adds that had returned before the read was called, but only as many
-// as the proof needs.
-func (w *boundChecker) explainAlone(b bound) spec.Conflict {
-	read := &w.ops[b.read]
-	may, must, most := w.relevantAdds(b, func(o *op) bool { return o.Call <= read.Return }, func(o *op) bool { return o.Return < read.Call })
-	must, left := w.fewestRefuting(b, must, most)
-	return w.newConflict(b.read, w.describeAlone(b, most, left-most, len(may), len(must)), slices.Concat([]int32{b.read}, may, must))
-}
-
-// relevantAdds returns the adds that matter for a read. `may` lists the adds
-// that could make the read legal, and `most` is their sum. `must` lists the
-// adds of the opposite sign, which refute the read. The functions `maybe` and
-// `surely` check the times of the adds for these two lists.
-func (w *boundChecker) relevantAdds(b bound, maybe, surely func(*op) bool) (may, must []int32, most int64) {
-	for i := range w.ops {
-		switch o := &w.ops[i]; {
-		case o.In.Verb == Read || o.In.Delta == 0:
-		case o.In.Delta*b.helpfulSign() > 0 && maybe(o):
-			may, most = append(may, int32(i)), most+o.In.Delta
-		case o.In.Delta*b.helpfulSign() < 0 && surely(o):
-			must = append(must, int32(i))
+		left, end := d.sign*o.In.Delta, k
+		for ; end < len(limits) && limits[end].rise < left; end++ {
+			left -= limits[end].rise
+		}
+		if limits = slices.Delete(limits, k, end); k < len(limits) {
+			limits[k].rise -= left
+		} else {
+			highest += left
 		}
 	}
-	return may, must, most
-}
-
-// fewestRefuting chooses the fewest adds from `must` that refute the read.
-// fewestRefuting returns these adds, and the limit that they set for the sum of
-// the read. The parameter `limit` is the limit without these adds.
-func (w *boundChecker) fewestRefuting(b bound, must []int32, limit int64) ([]int32, int64) {
-	w.largestFirst(must)
-	for k, i := range must {
-		if w.refuted(b, limit) {
-			return must[:k], limit
+	for i := range d.eachRead(returned) {
+		if limits != nil && d.sign*clamp(d.Ops[i].Out) < highest {
+			found = append(found, violation{i, limits[len(limits)-1].read, -d.sign})
 		}
-		limit += w.ops[i].In.Delta
 	}
-	return must, limit
+	return found
 }
 
-func (w *boundChecker) refuted(b bound, limit int64) bool {
-	out := max(-math.MaxInt64/2, min(w.ops[b.read].Out, math.MaxInt64/2))
-	return limit*b.helpfulSign() < out*b.helpfulSign()
+// clamp returns a sum that no adds can reach in place of a still larger one.
+func clamp(sum int64) int64 { return max(-2*largest, min(sum, 2*largest)) }
+
+// proof shows that the counter cannot have gone from some sum to that of a read.
+type proof struct {
+	may, must   []int32 // all adds that could make the read legal, and a few of the opposite sign
+	most, least int64   // their sums
+	holds       bool
 }
 
-// helpfulSign returns the sign of the adds that could make the read legal.
-func (b bound) helpfulSign() int64 {
-	if b.high {
-		return 1
+// prove considers the adds since an earlier read, or since the beginning if `from` is
+// none. Of the adds that refute the read, it takes the largest, as few as possible.
+func (d *decider) prove(v violation, from int32) (p proof) {
+	read, start := &d.Ops[v.read], op{Call: math.MinInt64, Return: math.MinInt64}
+	if from != none {
+		start = d.Ops[from]
 	}
-	return -1
-}
-
-// describeAlone explains why the read returned an impossible sum. `may` is the
-// number of adds that could make the read legal, and `most` is their sum.
-// `must` is the number of adds that refute the read, and `least` is their sum.
-func (w *boundChecker) describeAlone(b bound, most, least int64, may, must int) string {
-	kind, limit := "adds of less than 0", "it must have seen at least"
-	if b.high {
-		kind, limit = "adds of more than 0", "it can have seen at most"
-	}
-	if b.high && w.sign > 0 || !b.high && w.sign < 0 {
-		kind = "adds"
-	}
-	say := fmt.Sprintf("{%d} returned %d, but ", b.read, w.ops[b.read].Out)
-	before := fmt.Sprintf("adds with a sum of %d (%d of them) had returned before it began", least, must)
-	begun := fmt.Sprintf("all %s that had begun when it returned (%d of them) have a sum of %d", kind, may, most)
-	switch {
-	case may == 0 && must == 0:
-		return say + fmt.Sprintf("no %s had begun when it returned", kind)
-	case may == 0 && w.sign != 0:
-		return say + before
-	case may == 0:
-		return say + before + fmt.Sprintf(", and no %s had begun when it returned", kind)
-	case must == 0:
-		return say + begun
-	}
-	return say + before + ", and " + begun + fmt.Sprintf(", so %s %d", limit, most+least)
-}
-
-// largestFirst sorts adds by their absolute deltas, so that a large sum needs
-// only a few of them.
-func (w *boundChecker) largestFirst(adds []int32) {
-	amount := func(i int32) int64 { return max(w.ops[i].In.Delta, -w.ops[i].In.Delta) }
-	slices.SortStableFunc(adds, func(a, b int32) int {
-		return cmp.Or(cmp.Compare(amount(b), amount(a)), cmp.Compare(w.ops[a].Return, w.ops[b].Return))
+	p.may = spec.Where(d.Ops, func(o *op) bool {
+		return changes(o) && o.In.Delta*v.need > 0 && o.Call <= read.Return && o.Return >= start.Call
 	})
-}
-
-// explainMissingAdds explains a read whose sum lacks some adds, although these
-// adds ran after an earlier read.
-func (w *boundChecker) explainMissingAdds(b bound) spec.Conflict {
-	first, second := &w.ops[b.after], &w.ops[b.read]
-	say := fmt.Sprintf("{%d} returned %d, {%d<%d} before {%d} began; yet the later read returned %d", b.after, first.Out, b.after, b.read, b.read, second.Out)
-	var between []int32
-	for _, i := range w.byCall {
-		if o := &w.ops[i]; o.In.Verb == Add && o.Call > first.Return && o.Return < second.Call && o.In.Delta != 0 {
-			between = append(between, i)
+	for _, i := range p.may {
+		p.most += d.Ops[i].In.Delta
+	}
+	against := spec.Where(d.Ops, func(o *op) bool {
+		return changes(o) && o.In.Delta*v.need < 0 && o.Call > start.Return && o.Return < read.Call
+	})
+	against = ranks.Sorted(spec.ByReturn(d.Ops, against), func(i int32) int64 { return d.Ops[i].In.Delta * v.need })
+	for n := 0; ; n++ {
+		if p.must, p.holds = against[:n], (start.Out+p.most+p.least)*v.need < clamp(read.Out)*v.need; p.holds || n == len(against) {
+			return p
 		}
+		p.least += d.Ops[against[n]].In.Delta
 	}
-	w.largestFirst(between)
-	ops, got := []int32{b.after, b.read}, w.sign*first.Out
-	for k := 0; k < len(between) && got <= w.sign*second.Out; k++ {
-		ops, got = append(ops, between[k]), got+w.sign*w.ops[between[k]].In.Delta
-	}
-	if n := len(ops) - 2; n > 0 {
-		say = fmt.Sprintf("{%d} returned %d; then adds with a sum of %d (%d of them) began and returned before {%d} began; yet the later read returned %d", b.after, first.Out, w.sign*got-first.Out, n, b.read, second.Out)
-	}
-	return w.newConflict(b.read, say, ops)
 }
 
-// explainSinceRead explains why the sum of a read is impossible, by comparing
-// it with a recent earlier read r. If the adds that can have taken effect after
-// r are enough to explain the difference between the two sums, explainSinceRead
-// returns false.
-func (w *boundChecker) explainSinceRead(b bound) (spec.Conflict, bool) {
-	read := &w.ops[b.read]
-	n, _ := slices.BinarySearchFunc(w.byReturn, read.Call, func(i int32, at int64) int { return cmp.Compare(w.ops[i].Return, at) })
-	for k, tried := n-1, 0; k >= 0 && tried < 4; k-- {
-		from := w.byReturn[k]
-		r := &w.ops[from]
-		if r.In.Verb == Add || r.Out < -math.MaxInt64/4 || r.Out > math.MaxInt64/4 {
+func (p proof) adds() []int32 { return slices.Concat(p.may, p.must) }
+
+const (
+	fewAdds     = 3 // with more adds in a conflict, explain looks for a smaller one
+	recentReads = 4 // how many earlier reads it tries for that
+)
+
+// explain returns the words for a violation, and the other operations of its conflict.
+func (d *decider) explain(v violation) (string, []int32) {
+	read := &d.Ops[v.read]
+	switch {
+	case v.need == 0:
+		return fmt.Sprintf("{%d} returned %d, but all adds are of %d", v.read, read.Out, d.unit), nil
+	case v.after != none:
+		p := d.prove(v, v.after)
+		return d.describeMissing(v, p), append(p.must, v.after)
+	}
+	alone := d.prove(v, none)
+	n := sort.Search(len(d.Returns), func(n int) bool { return d.Ops[d.Returns[n]].Return >= read.Call })
+	for tried := 0; n > 0 && tried < recentReads && len(alone.may)+len(alone.must) > fewAdds; n-- {
+		from := d.Returns[n-1]
+		if r := &d.Ops[from]; r.In.Verb == Add || r.Out < -largest || r.Out > largest {
 			continue
 		}
 		tried++
-		may, must, most := w.relevantAdds(b,
-			func(o *op) bool { return o.Call <= read.Return && o.Return >= r.Call },
-			func(o *op) bool { return o.Call > r.Return && o.Return < read.Call })
-		must, limit := w.fewestRefuting(b, must, r.Out+most)
-		if !w.refuted(b, limit) {
-			continue
-		}
-		say := fmt.Sprintf("{%d} returned %d; the adds that can have taken effect between that and {%d} have a sum of %d (%d of them), so it can have seen %d; yet it returned %d",
-			from, r.Out, b.read, limit-r.Out, len(may), limit, read.Out)
-		if len(must) > 0 {
-			say = fmt.Sprintf("{%d} returned %d; between that and {%d} adds with a sum of %d (%d of them) took effect, and those that can have raised it have a sum of %d (%d of them), so it can have seen %d at most; yet it returned %d",
-				from, r.Out, b.read, limit-r.Out-most, len(must), most, len(may), limit, read.Out)
-			if !b.high {
-				say = fmt.Sprintf("{%d} returned %d; between that and {%d} adds with a sum of %d (%d of them) took effect, and those that can have lowered it have a sum of %d (%d of them), so it must have seen %d at least; yet it returned %d",
-					from, r.Out, b.read, limit-r.Out-most, len(must), most, len(may), limit, read.Out)
-			}
-		}
-		return w.newConflict(b.read, say, slices.Concat([]int32{from, b.read}, may, must)), true
-	}
-	return spec.Conflict{}, false
-}
-
-func (w *boundChecker) newConflict(read int32, say string, ops []int32) spec.Conflict {
-	return spec.NewConflictAt(w.ops, w.ops[read].Return, say, ops...)
-}
-
-// maxima is a list of numbers, which are minus infinity at first. maxima can
-// add an amount to all numbers in a range, and find the greatest number. Both
-// operations take O(log n), because maxima is a segment tree.
-type maxima struct {
-	size  int
-	top   []int64 // by node: the greatest number below it, without the amounts in extra of the nodes above it
-	extra []int64 // by node: what was added to all numbers below it
-}
-
-func newMaxima(n int) *maxima {
-	size := 1
-	for size < n {
-		size *= 2
-	}
-	t := &maxima{size, make([]int64, 2*size), make([]int64, 2*size)}
-	for i := range t.top {
-		t.top[i] = math.MinInt64 / 2
-	}
-	return t
-}
-
-// raiseRange adds an amount to the numbers at positions a to b-1.
-func (t *maxima) raiseRange(a, b int, by int64) { t.raiseNode(1, 0, t.size, a, b, by) }
-
-func (t *maxima) raiseNode(node, from, to, a, b int, by int64) {
-	if a >= to || b <= from {
-		return
-	}
-	if a <= from && to <= b {
-		t.top[node] += by
-		t.extra[node] += by
-		return
-	}
-	mid := (from + to) / 2
-	t.raiseNode(2*node, from, mid, a, b, by)
-	t.raiseNode(2*node+1, mid, to, a, b, by)
-	t.top[node] = t.extra[node] + max(t.top[2*node], t.top[2*node+1])
-}
-
-// findGreatest returns the greatest number and its position. If several
-// positions have this number, it returns the last one.
-func (t *maxima) findGreatest() (int64, int) {
-	node := 1
-	for node < t.size {
-		if node *= 2; t.top[node+1] >= t.top[node] {
-			node++
+		if p := d.prove(v, from); p.holds && len(p.adds())+1 < len(alone.adds()) {
+			return d.describeSince(v, from, p), append(p.adds(), from)
+		} else if p.holds {
+			break
 		}
 	}
-	return t.top[1], node - t.size
+	return fmt.Sprintf("{%d} returned %d, but %s", v.read, read.Out, d.describeAlone(v, alone)), alone.adds()
+}
+
+func (d *decider) describeAlone(v violation, p proof) string {
+	kind, limit := "adds of less than 0", "it must have seen at least"
+	if v.need > 0 {
+		kind, limit = "adds of more than 0", "it can have seen at most"
+	}
+	if v.need == d.sign {
+		kind = "adds"
+	}
+	before := fmt.Sprintf("adds with a sum of %d (%d of them) had returned before it began", p.least, len(p.must))
+	begun := fmt.Sprintf("all %s that had begun when it returned (%d of them) have a sum of %d", kind, len(p.may), p.most)
+	if len(p.may) == 0 {
+		begun = fmt.Sprintf("no %s had begun when it returned", kind)
+	}
+	switch {
+	case len(p.must) == 0:
+		return begun
+	case len(p.may) > 0:
+		return fmt.Sprintf("%s, and %s, so %s %d", before, begun, limit, p.most+p.least)
+	case d.sign == 0:
+		return before + ", and " + begun
+	}
+	return before
+}
+
+// describeMissing explains a read whose sum lacks what an earlier read saw, or adds
+// that ran after that read.
+func (d *decider) describeMissing(v violation, p proof) string {
+	between := fmt.Sprintf(", {%d<%d}", v.after, v.read)
+	if len(p.must) > 0 {
+		between = fmt.Sprintf("; then adds with a sum of %d (%d of them) began and returned", p.least, len(p.must))
+	}
+	return fmt.Sprintf("{%d} returned %d%s before {%d} began; yet the later read returned %d", v.after, d.Ops[v.after].Out, between, v.read, d.Ops[v.read].Out)
+}
+
+// describeSince explains that the adds since an earlier read do not lead to the sum of a read.
+func (d *decider) describeSince(v violation, from int32, p proof) string {
+	limit := d.Ops[from].Out + p.most + p.least
+	between := fmt.Sprintf("the adds that can have taken effect between that and {%d} have a sum of %d (%d of them), so it can have seen %d", v.read, p.most, len(p.may), limit)
+	if len(p.must) > 0 {
+		moved, seen := "raised", fmt.Sprintf("can have seen %d at most", limit)
+		if v.need < 0 {
+			moved, seen = "lowered", fmt.Sprintf("must have seen %d at least", limit)
+		}
+		between = fmt.Sprintf("between that and {%d} adds with a sum of %d (%d of them) took effect, and those that can have %s it have a sum of %d (%d of them), so it %s",
+			v.read, p.least, len(p.must), moved, p.most, len(p.may), seen)
+	}
+	return fmt.Sprintf("{%d} returned %d; %s; yet it returned %d", from, d.Ops[from].Out, between, d.Ops[v.read].Out)
 }

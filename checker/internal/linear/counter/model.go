@@ -3,8 +3,6 @@
 package counter
 
 import (
-	"cmp"
-	"slices"
 	"sort"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
@@ -43,7 +41,7 @@ func Model() spec.Model[int64, In, int64] {
 			return []int64{0}
 		},
 		Pure:  func(in In, _ int64) bool { return in.Verb == Read || in.Delta == 0 },
-		Equal: func(a, b int64) bool { return a == b },
+		Equal: spec.Same[int64],
 		Hash:  func(s int64) uint64 { return uint64(s) },
 		Object: func() func(In, int64) bool {
 			sum := int64(0)
@@ -58,44 +56,24 @@ func Model() spec.Model[int64, In, int64] {
 	}
 }
 
-// Needs returns, for each operation, the operations that must stay in the
-// history so that this operation stays legal (see package spec). A read needs
-// all adds that were called before it returned. But some reads are impossible
-// regardless of other reads. An impossible read needs only the adds of its
-// conflict, because no other add can make it legal.
+// Needs is explained in package spec. A read needs all adds that were called before
+// it returned. But some reads are impossible regardless of other reads. Such a read
+// needs only the adds of its conflict, because no other add can make it legal.
 func Needs(ops []spec.Op[In, int64]) [][]int32 {
 	needs := make([][]int32, len(ops))
-	var reads, adds []int32
-	for i := range ops {
-		switch {
-		case ops[i].In.Verb == Add:
-			adds = append(adds, int32(i))
-		case !ops[i].Crashed:
-			reads = append(reads, int32(i))
-		}
-	}
-	byCall := func(a, b int32) int { return cmp.Compare(ops[a].Call, ops[b].Call) }
-	slices.SortFunc(adds, byCall)
-	for _, i := range reads {
+	adds := spec.ByCall(ops, spec.Where(ops, func(o *op) bool { return o.In.Verb == Add }))
+	for _, i := range spec.Where(ops, isAnsweredRead) {
 		n := sort.Search(len(adds), func(k int) bool { return ops[adds[k]].Call > ops[i].Return })
 		needs[i] = adds[:n:n]
 	}
 	for _, c := range Decide(ops, spec.Budget{}).Conflicts {
-		if read, alone := onlyRead(ops, c.Ops); alone {
-			needs[read] = c.Ops
+		if reads := spec.Where(spec.Pick(ops, c.Ops), isAnsweredRead); len(reads) == 1 {
+			needs[c.Ops[reads[0]]] = c.Ops
 		}
 	}
 	return needs
 }
 
-// onlyRead returns the last read among the operations with the numbers `ids`,
-// and whether it is the only one.
-func onlyRead(ops []op, ids []int32) (read int32, alone bool) {
-	n := 0
-	for _, i := range ids {
-		if ops[i].In.Verb == Read {
-			read, n = i, n+1
-		}
-	}
-	return read, n == 1
-}
+func isAnsweredRead(o *op) bool { return o.In.Verb == Read && !o.Crashed }
+
+func changes(o *op) bool { return o.In.Verb == Add && o.In.Delta != 0 }

@@ -1,7 +1,6 @@
 package kv
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -28,34 +27,32 @@ const (
 // can have held the same string several times. Each way takes as long as
 // register.Decide, plus the time to compare the strings.
 func Decide(ops []Op, b spec.Budget) spec.Finding[Out] {
-	var plan []int
-	var all spec.Conflict
-	repeated := false
 	ix, err := newIndex(ops)
 	if err != nil {
 		return spec.Finding[Out]{Outcome: spec.Inapplicable, Why: err.Error()}
 	}
+	var plan []int
+	var among []int32 // the operations of one conflict for each way
+	example, repeated := "", false
 	for tries := 1; ; tries++ {
 		r := reduce(ops, ix, plan)
 		f := r.decide(b)
-		repeated = repeated || r.repeated
-		if tries == 1 && f.Outcome == spec.Illegal {
-			if certain := r.certainConflicts(f.Conflicts); len(certain) > 0 {
-				return spec.Finding[Out]{Outcome: spec.Illegal, Conflicts: certain}
-			}
-		}
-		if f.Outcome != spec.Illegal || tries == 1 && len(r.open) == 0 {
+		if f.Outcome != spec.Illegal {
 			return f
 		}
-		all.Ops = append(all.Ops, f.Conflicts[0].Ops...)
-		if all.Explanation == "" {
-			all.Explanation = f.Conflicts[0].Explanation
+		if tries == 1 {
+			if certain := r.certainConflicts(f.Conflicts); certain.Refuted() {
+				return certain.Finding()
+			}
+			example = f.Conflicts[0].Explanation
 		}
-		if plan = nextPlan(r.plan, r.open); plan == nil || repeated && tries == maxTwofoldTries {
-			r.finishConflict(&all)
-			return r.summarizeFindings(all, tries, repeated)
-		}
+		among, repeated, plan = append(among, f.Conflicts[0].Ops...), repeated || r.repeated, nextPlan(r.plan, r.open)
 		switch {
+		case repeated && (plan == nil || tries == maxTwofoldTries):
+			return spec.Finding[Out]{Outcome: spec.Inapplicable, Why: "the key can have held what was seen more than once"}
+		case plan == nil:
+			c := spec.NewConflict(ops, "some pieces are equal, but no assignment of them to the gets is possible; for example: "+example, among...)
+			return spec.Finding[Out]{Outcome: spec.Illegal, Conflicts: []spec.Conflict{c}}
 		case b.Stopped():
 			return spec.Finding[Out]{Why: spec.OutOfTime}
 		case tries == maxTries:
@@ -77,98 +74,44 @@ func nextPlan(plan, open []int) []int {
 	return nil
 }
 
-// summarizeFindings returns the finding for a history in which no way to split
-// the values is legal. `all` combines one conflict for each way to split the
-// values.
-func (r *reduction) summarizeFindings(all spec.Conflict, tries int, repeated bool) spec.Finding[Out] {
-	if repeated {
-		return spec.Finding[Out]{Outcome: spec.Inapplicable, Why: "the key can have held what was seen more than once"}
-	}
-	if tries > 1 {
-		all.Explanation = "some pieces are equal, but no assignment of them to the gets is possible; for example: " + all.Explanation
-	}
-	return spec.Finding[Out]{Outcome: spec.Illegal, Conflicts: []spec.Conflict{all}}
-}
-
-// certainConflicts returns the conflicts that exist however the values are
-// split into pieces. If the value of a get cannot consist of pieces, this
-// impossible get is a conflict by itself. If there are no impossible gets,
-// certainConflicts returns nil. If there is only one way to split the values,
-// certainConflicts also returns the given conflicts that contain no impossible
-// get.
-func (r *reduction) certainConflicts(conflicts []spec.Conflict) []spec.Conflict {
-	out := impossibleGets(r.ops, r.ix)
-	if len(out) == 0 {
-		return nil
-	}
-	wrong := map[int32]bool{}
-	for _, c := range out {
-		wrong[c.Ops[0]] = true
-	}
-	if len(r.open) == 0 { // otherwise the conflicts exist for only one way to split the values
-		for _, c := range conflicts {
-			if !slices.ContainsFunc(c.Ops, func(i int32) bool { return wrong[i] }) {
-				out = append(out, c)
-			}
+// certainConflicts returns the conflicts that exist however the values are split
+// into pieces. One of them is each get whose value cannot consist of pieces. If there
+// is only one way to split the values, those that were found without such a get count too.
+func (r *reduction) certainConflicts(found []spec.Conflict) *spec.Report[In, Out] {
+	certain := &spec.Report[In, Out]{Ops: r.Ops}
+	impossible := func(i int32) bool { return isAnsweredGet(&r.Ops[i]) && len(r.ix.split(r.Ops[i].Out.Value).roots) == 0 }
+	for i := range int32(len(r.Ops)) {
+		if impossible(i) {
+			certain.Refute(describeForeign(i), i)
 		}
 	}
-	spec.SortConflicts(out)
-	return out[:min(len(out), spec.MaxConflicts)]
+	for _, c := range found {
+		if len(r.open) == 0 && !slices.ContainsFunc(c.Ops, impossible) {
+			certain.Add(c)
+		}
+	}
+	return certain
 }
 
 func (r *reduction) decide(b spec.Budget) spec.Finding[Out] {
-	if len(r.conflicts) > 0 {
-		return spec.Finding[Out]{Outcome: spec.Illegal, Conflicts: r.conflicts}
+	if r.Refuted() {
+		return r.Finding()
 	}
 	f := register.Decide(r.out, 0, r.values, b)
-	for k := range f.Conflicts {
-		r.completeConflict(&f.Conflicts[k])
-	}
-	return spec.Finding[Out]{Outcome: f.Outcome, Order: f.Order, Conflicts: f.Conflicts, Why: f.Why}
-}
-
-// completeConflict turns a conflict of the register into a conflict of the key.
-// completeConflict adds the gets that show what an append found, and the
-// operations that set the pieces of each get.
-func (r *reduction) completeConflict(c *spec.Conflict) {
-	in := map[int32]bool{}
-	add := func(ids ...int32) {
-		for _, i := range ids {
-			if !in[i] {
-				in[i] = true
-				c.Ops = append(c.Ops, i)
+	for _, c := range f.Conflicts {
+		// A conflict of the key also has the gets that show what an append found,
+		// and the operations that set the pieces of each get.
+		r.Refute(c.Explanation, spec.WithNeeded(c.Ops, func(i int32) []int32 {
+			switch verb := r.Ops[i].In.Verb; {
+			case verb == Get:
+				return r.findParts(i)
+			case verb == Append && r.seen[i] && !slices.Contains(c.Blind, i):
+				return r.witness[i : i+1]
 			}
-		}
+			return nil
+		}, len(r.Ops))...)
 	}
-	ids := c.Ops
-	c.Ops = nil
-	add(ids...)
-	for k := 0; k < len(c.Ops); k++ { // c.Ops grows
-		switch i := c.Ops[k]; {
-		case r.ops[i].In.Verb == Get:
-			add(r.findParts(i)...)
-		case r.seen[i] && r.ops[i].In.Verb == Append && !slices.Contains(c.Blind, i):
-			add(r.witness[i])
-		}
-	}
-	c.Blind = nil
-	r.finishConflict(c)
-}
-
-// finishConflict sorts the operations of a conflict and removes duplicates.
-// finishConflict sets At to the time when the last of these operations
-// returned.
-func (r *reduction) finishConflict(c *spec.Conflict) {
-	slices.SortFunc(c.Ops, func(a, b int32) int {
-		return cmp.Or(cmp.Compare(r.ops[a].Call, r.ops[b].Call), cmp.Compare(a, b))
-	})
-	c.Ops = slices.Compact(c.Ops)
-	c.At = 0
-	for _, j := range c.Ops {
-		if ret := r.ops[j].Return; ret < spec.Never {
-			c.At = max(c.At, ret)
-		}
-	}
+	return spec.Finding[Out]{Outcome: f.Outcome, Order: f.Order, Conflicts: r.Conflicts, Why: f.Why}
 }
 
 // reduction translates the history of a key into the history of a register.
@@ -176,43 +119,35 @@ func (r *reduction) finishConflict(c *spec.Conflict) {
 // key held after operation i. If no operation can have set a string, the string
 // gets a number from len(ops)+1 on.
 type reduction struct {
-	ops       []Op
-	out       []register.Op
-	values    int
-	ix        *index
-	plan      []int            // see nextPlan
-	open      []int            // see nextPlan
-	taken     map[string]int32 // string -> the operation that the plan chooses as its setter
-	repeated  bool             // the key can have held some string twice
-	after     []string         // by operation: the string that the key held after it, if a get shows this
-	before    []int32          // by operation: the number of the string that the key held before it, if a get shows this
-	seen      []bool           // by operation: a get returned its piece
-	witness   []int32          // by operation: the first get that returned its piece
-	strays    map[string]int32 // string that no operation can have set -> its number
-	conflicts []spec.Conflict
+	spec.Report[In, Out]
+	out      []register.Op
+	values   int
+	ix       *index
+	plan     []int            // see nextPlan
+	open     []int            // see nextPlan
+	taken    map[string]int32 // string -> the operation that the plan chooses as its setter
+	repeated bool             // the key can have held some string twice
+	after    []string         // by operation: the string that the key held after it, if a get shows this
+	before   []int32          // by operation: the number of the string that the key held before it, if a get shows this
+	seen     []bool           // by operation: a get returned its piece
+	witness  []int32          // by operation: the first get that returned its piece
+	strays   map[string]int32 // string that no operation can have set -> its number
 }
 
 func reduce(ops []Op, ix *index, plan []int) *reduction {
 	n := len(ops)
 	r := &reduction{
-		ops: ops, out: make([]register.Op, n), values: n + 1,
+		out: make([]register.Op, n), values: n + 1,
 		ix: ix, plan: plan, taken: map[string]int32{}, strays: map[string]int32{},
 		after: make([]string, n), before: make([]int32, n), seen: make([]bool, n), witness: make([]int32, n),
 	}
-	var gets []int32
-	for i := range ops {
-		o := &ops[i]
-		r.out[i] = register.Op{Call: o.Call, Return: o.Return, Crashed: o.Crashed}
-		if o.In.Verb == Get && !o.Crashed {
-			gets = append(gets, int32(i))
-		}
-	}
-	slices.SortStableFunc(gets, func(i, j int32) int { return cmp.Compare(ops[i].Return, ops[j].Return) })
-	for _, i := range gets {
+	r.Ops = ops
+	for _, i := range spec.ByReturn(ops, spec.Where(ops, isAnsweredGet)) {
 		r.out[i].Out.V = r.numberOf(ops[i].Out.Value, i)
 	}
 	for i := range ops {
 		o := &r.out[i]
+		o.Call, o.Return, o.Crashed = ops[i].Call, ops[i].Return, ops[i].Crashed
 		switch in := ops[i].In; {
 		case in.Verb == Get:
 		case in.Verb == Append && r.seen[i]:
@@ -224,7 +159,6 @@ func reduce(ops []Op, ix *index, plan []int) *reduction {
 			o.In = register.In{Verb: register.Write, A: int32(i) + 1}
 		}
 	}
-	spec.SortConflicts(r.conflicts)
 	return r
 }
 
@@ -239,10 +173,7 @@ func (r *reduction) numberOf(s string, get int32) int32 {
 		i, known := r.findSetter(s, get)
 		v := i + 1
 		if i == none && s != "" {
-			r.report(spec.Conflict{
-				Ops:         append(r.findParts(get), get),
-				Explanation: describeForeign(get),
-			})
+			r.Refute(describeForeign(get), append(r.findParts(get), get)...)
 			v = r.strayValue(s)
 		}
 		if above == none {
@@ -257,11 +188,10 @@ func (r *reduction) numberOf(s string, get int32) int32 {
 			return r.reportDisagreement(i, whole, get)
 		}
 		r.seen[i], r.after[i], r.witness[i] = true, s, get
-		if r.ops[i].In.Verb == Put {
+		if r.Ops[i].In.Verb == Put {
 			return head
 		}
-		above = i
-		s, _ = trimPiece(s, r.ops[i].In.Piece)
+		above, s = i, r.ix.before(s, i)
 	}
 }
 
@@ -315,13 +245,9 @@ func (r *reduction) findSetter(s string, get int32) (i int32, known bool) {
 // consist of pieces. If there is no such option, likelySetters returns all
 // options.
 func (r *reduction) likelySetters(s string, options []int32, get int32) []int32 {
-	r.repeated = r.repeated || len(r.ix.possibleRoots(s)) > 1
-	var out []int32
-	for _, i := range options {
-		if r.ops[i].Call <= r.ops[get].Return && len(r.ix.rootsBy(s, i)) > 0 {
-			out = append(out, i)
-		}
-	}
+	p := r.ix.split(s)
+	r.repeated = r.repeated || len(p.roots) > 1
+	out := slices.DeleteFunc(slices.Clone(p.last), func(i int32) bool { return r.Ops[i].Call > r.Ops[get].Return })
 	if len(out) == 0 {
 		return options
 	}
@@ -332,41 +258,28 @@ func (r *reduction) likelySetters(s string, options []int32, get int32) []int32 
 // There are two kinds of contradictions: two gets returned the piece after
 // different strings, or one get returned the piece twice.
 func (r *reduction) reportDisagreement(i int32, whole string, get int32) int32 {
-	ids := []int32{i, get}
 	other := r.witness[i]
-	ids = append(ids, other)
-	for _, g := range []int32{get, other} {
-		ids = append(ids, r.findParts(g)...)
-	}
-	c := spec.Conflict{Ops: ids}
+	say := fmt.Sprintf("{%d} and {%d} returned what {%d} appended after different things, but it was appended once", other, get, i)
 	if other == get {
-		c.Explanation = fmt.Sprintf("{%d} returned the piece that {%d} set twice, but it was set once", get, i)
-	} else {
-		c.Explanation = fmt.Sprintf("{%d} and {%d} returned what {%d} appended after different things, but it was appended once", other, get, i)
+		say = fmt.Sprintf("{%d} returned the piece that {%d} set twice, but it was set once", get, i)
 	}
-	r.report(c)
+	r.Refute(say, slices.Concat([]int32{i, get, other}, r.findParts(get), r.findParts(other))...)
 	return r.strayValue(whole)
-}
-
-func (r *reduction) report(c spec.Conflict) {
-	if r.finishConflict(&c); len(r.conflicts) < spec.MaxConflicts {
-		r.conflicts = append(r.conflicts, c)
-	}
 }
 
 // findParts finds the operations that set the pieces in the answer of a get.
 func (r *reduction) findParts(get int32) (out []int32) {
-	s := r.ops[get].Out.Value
+	s := r.Ops[get].Out.Value
 	for s != "" {
 		i, _ := r.findSetter(s, get)
 		if i == none {
 			break
 		}
 		out = append(out, i)
-		if r.ops[i].In.Verb == Put {
+		if r.Ops[i].In.Verb == Put {
 			break
 		}
-		s, _ = trimPiece(s, r.ops[i].In.Piece)
+		s = r.ix.before(s, i)
 	}
 	return out
 }

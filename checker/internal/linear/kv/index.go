@@ -10,12 +10,12 @@ type index struct {
 	ops     []Op
 	puts    map[string][]int32
 	appends map[string][]int32
-	lengths []int              // distinct lengths of the appended pieces
-	rooted  map[string][]int32 // results of possibleRoots
+	lengths []int // distinct lengths of the appended pieces
+	splits  map[string]*split
 }
 
 func newIndex(ops []Op) (*index, error) {
-	x := &index{ops: ops, puts: map[string][]int32{}, appends: map[string][]int32{}, rooted: map[string][]int32{"": {none}}}
+	x := &index{ops: ops, puts: map[string][]int32{}, appends: map[string][]int32{}, splits: map[string]*split{}}
 	for i := range ops {
 		switch in := ops[i].In; {
 		case in.Verb == Put:
@@ -47,30 +47,35 @@ func (x *index) possibleSetters(s string) []int32 {
 	return out
 }
 
-// possibleRoots returns the roots of s: the puts with which s can begin.
-// possibleRoots considers all ways to split s. If s can begin with the initial
-// empty string, the result also has the constant none. If there are several
-// roots, the key may have had the value s more than once. If there are no
-// roots, s cannot be split into pieces.
-func (x *index) possibleRoots(s string) []int32 {
-	if out, ok := x.rooted[s]; ok {
-		return out
-	}
-	var out []int32
-	for _, i := range x.possibleSetters(s) {
-		out = append(out, x.rootsBy(s, i)...)
-	}
-	slices.Sort(out)
-	out = slices.Compact(out)
-	x.rooted[s] = out
-	return out
+// before returns what the key held before append i, if it held s after it.
+func (x *index) before(s string, i int32) string { return s[:len(s)-len(x.ops[i].In.Piece)] }
+
+// split holds all ways to split a string into pieces.
+type split struct {
+	last []int32  // the operations that can have set the last piece
+	rest []*split // by operation in `last`: the string before it; nil for a put
+	// The roots are the puts with which the string can begin, and none if it can begin
+	// with the initial empty string. With several roots, the key may have held the
+	// string more than once. Without any, the string cannot consist of pieces.
+	roots []int32
 }
 
-// rootsBy returns the possible roots of s if operation i set the last piece.
-func (x *index) rootsBy(s string, i int32) []int32 {
-	if x.ops[i].In.Verb == Put {
-		return []int32{i}
+func (x *index) split(s string) *split {
+	if p := x.splits[s]; p != nil {
+		return p
 	}
-	before, _ := trimPiece(s, x.ops[i].In.Piece)
-	return x.possibleRoots(before)
+	p := new(split)
+	for _, i := range x.possibleSetters(s) {
+		if x.ops[i].In.Verb == Put {
+			p.last, p.rest, p.roots = append(p.last, i), append(p.rest, nil), append(p.roots, i)
+		} else if rest := x.split(x.before(s, i)); len(rest.roots) > 0 {
+			p.last, p.rest, p.roots = append(p.last, i), append(p.rest, rest), append(p.roots, rest.roots...)
+		}
+	}
+	if s == "" {
+		p.roots = []int32{none}
+	}
+	slices.Sort(p.roots)
+	p.roots, x.splits[s] = slices.Compact(p.roots), p
+	return p
 }

@@ -12,7 +12,6 @@ package kv
 
 import (
 	"hash/maphash"
-	"strings"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 )
@@ -61,7 +60,7 @@ func Model() spec.Model[string, In, Out] {
 			return []Out{{}}
 		},
 		Pure:  func(in In, _ Out) bool { return in.Verb == Get || in.Verb == Append && in.Piece == "" },
-		Equal: func(a, b string) bool { return a == b },
+		Equal: spec.Same[string],
 		Hash:  func(s string) uint64 { return maphash.String(seed, s) },
 		Object: func() func(In, Out) bool {
 			var k key
@@ -83,7 +82,3 @@ func (k *key) apply(in In, out Out) bool {
 	k.held = append(k.held, in.Piece...)
 	return true
 }
-
-// trimPiece returns s without the piece at its end. ok is false if s does not
-// end with this piece.
-func trimPiece(s, piece string) (before string, ok bool) { return strings.CutSuffix(s, piece) }

@@ -7,8 +7,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 )
 
-// Needs returns, for each operation, the operations that must stay in the
-// history so that this operation stays legal (see package spec).
+// Needs is explained in package spec.
 //
 // A get needs the operations that put or appended the pieces of its value. If
 // several operations may have set a piece, the get needs all of them. If a get
@@ -18,114 +17,23 @@ import (
 func Needs(ops []Op) [][]int32 {
 	ix, err := newIndex(ops)
 	if err != nil {
-		return allNeedAll(len(ops))
+		return spec.NeedAll(ops, func(*Op) bool { return true })
 	}
-	if r := reduce(ops, ix, nil); len(r.conflicts) == 0 && len(r.open) == 0 {
+	if r := reduce(ops, ix, nil); !r.Refuted() && len(r.open) == 0 {
 		return register.Needs(r.out)
 	}
-	l := lines{ix: ix, of: map[string]prefix{}}
-	found := make([]prefix, len(ops))
-	for i := range ops {
-		if o := &ops[i]; o.In.Verb == Get && !o.Crashed {
-			found[i] = l.findPieces(o.Out.Value)
-		}
-	}
 	needs := make([][]int32, len(ops))
-	for i, p := range found {
-		if p.line != nil {
-			needs[i] = p.line.ops[:p.length:p.length]
+	visited := map[*split]int32{} // 1 + the last get
+	for _, get := range spec.Where(ops, isAnsweredGet) {
+		for work := []*split{ix.split(ops[get].Out.Value)}; len(work) > 0; work = work[1:] {
+			if p := work[0]; p != nil && visited[p] != get+1 {
+				visited[p], needs[get], work = get+1, append(needs[get], p.last...), append(work, p.rest...)
+			}
 		}
+		slices.Sort(needs[get])
+		needs[get] = slices.Compact(needs[get])
 	}
 	return needs
 }
 
-func allNeedAll(n int) [][]int32 {
-	needs, all := make([][]int32, n), make([]int32, n)
-	for i := range all {
-		all[i] = int32(i)
-		needs[i] = all
-	}
-	return needs
-}
-
-// The type `lines` finds the operations that may have set the pieces of a
-// string. If several strings have the same prefix, `lines` stores the
-// operations of this prefix only once. For example, a thousand gets may have
-// returned beginnings of one string. Then `lines` stores only the operations of
-// the longest beginning.
-type lines struct {
-	ix *index
-	of map[string]prefix
-}
-
-type line struct{ ops []int32 }
-
-// prefix lists the first `length` operations of a line. possible is false if
-// its string cannot consist of pieces.
-type prefix struct {
-	line     *line
-	length   int
-	possible bool
-}
-
-// findPieces returns the operations that may have set the pieces of s.
-func (l *lines) findPieces(s string) prefix {
-	if p, ok := l.of[s]; ok {
-		return p
-	}
-	var out prefix
-	for _, i := range l.ix.possibleSetters(s) {
-		p := prefix{possible: true}
-		if o := &l.ix.ops[i]; o.In.Verb == Append {
-			before, _ := trimPiece(s, o.In.Piece)
-			p = l.findPieces(before)
-		}
-		if p.possible {
-			out = joinPrefixes(out, p.withOp(i))
-		}
-	}
-	if s == "" { // the key initially held the empty string
-		out.possible = true
-	}
-	l.of[s] = out
-	return out
-}
-
-// withOp returns the prefix followed by operation i.
-func (p prefix) withOp(i int32) prefix {
-	switch {
-	case p.line == nil:
-		p.line = &line{}
-	case len(p.line.ops) > p.length: // another string begins in the same way and continues in a different one
-		p.line = &line{slices.Clone(p.line.ops[:p.length])}
-	}
-	p.line.ops = append(p.line.ops, i)
-	p.length++
-	return p
-}
-
-// joinPrefixes returns a prefix with the operations of both a and b.
-func joinPrefixes(a, b prefix) prefix {
-	if a.line == nil {
-		b.possible = a.possible || b.possible
-		return b
-	}
-	all := slices.Concat(a.line.ops[:a.length], b.line.ops[:b.length])
-	slices.Sort(all)
-	all = slices.Compact(all)
-	return prefix{line: &line{all}, length: len(all), possible: true}
-}
-
-// impossibleGets returns a conflict for each get whose value cannot consist of
-// pieces.
-func impossibleGets(ops []Op, ix *index) []spec.Conflict {
-	var out []spec.Conflict
-	for i := range ops {
-		o := &ops[i]
-		if o.In.Verb != Get || o.Crashed || len(ix.possibleRoots(o.Out.Value)) > 0 {
-			continue
-		}
-		out = append(out, spec.Conflict{Ops: []int32{int32(i)}, At: o.Return, Explanation: describeForeign(int32(i))})
-	}
-	return out
-}
+func isAnsweredGet(o *Op) bool { return o.In.Verb == Get && !o.Crashed }

@@ -1,10 +1,11 @@
 package lock
 
 import (
-	"cmp"
 	"slices"
+	"sort"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
+	"github.com/capstan-dev/capstan/checker/internal/ranks"
 )
 
 // Decide decides whether the history of a lock is linearizable, in O(n log n)
@@ -32,27 +33,22 @@ import (
 // continued after a crashed operation, and its next operation does not prove
 // that the crashed operation took effect.
 func Decide(l Lock, ops []spec.Op[In, Out], b spec.Budget) spec.Finding[Out] {
-	const each = 120 // measured bytes per operation
-	switch {
-	case b.Bytes > 0 && int64(len(ops))*each > b.Bytes:
-		return spec.Finding[Out]{Outcome: spec.Undecided, Why: spec.OutOfMemory}
-	case b.Steps > 0 && int64(len(ops)) > b.Steps:
-		return spec.Finding[Out]{Outcome: spec.Undecided, Why: spec.OutOfSteps}
-	case slices.ContainsFunc(ops, func(o op) bool { return !o.Crashed && o.Return < o.Call }):
-		return spec.Finding[Out]{Outcome: spec.Inapplicable, Why: "an operation returned before it was called"}
+	const bytesEach = 120 // measured
+	if f, refused := spec.Refusal(ops, b, bytesEach); refused {
+		return f
 	}
 	w := findHolds(l, ops, b)
 	var f spec.Finding[Out]
 	switch {
-	case !l.Owned && (w.why != "" || len(w.conflicts) > 0):
-		f = decideUnowned(l, ops, w.byCall, b)
+	case !l.Owned && (w.why != "" || w.Refuted()):
+		f = decideUnowned(l, ops, b)
 	case w.why != "":
 		f = spec.Finding[Out]{Outcome: spec.Inapplicable, Why: w.why}
 	default:
 		f = w.decide()
 	}
 	if b.Stopped() {
-		return spec.Finding[Out]{Outcome: spec.Undecided, Why: spec.OutOfTime}
+		return spec.Finding[Out]{Why: spec.OutOfTime}
 	}
 	return f
 }
@@ -69,17 +65,23 @@ func (w *holdFinder) decide() spec.Finding[Out] {
 			brief = append(brief, int32(k))
 		}
 	}
-	slices.SortFunc(lasting, func(a, b int32) int { return cmp.Compare(w.holds[a].from, w.holds[b].from) })
-	w.checkLasting(lasting)
-	if len(w.conflicts) == 0 {
+	lasting = ranks.Sorted(lasting, w.momentOf)
+	if w.checkLasting(lasting); !w.Refuted() {
 		w.scheduleBrief(lasting, brief)
 	}
-	if len(w.conflicts) > 0 {
-		spec.SortConflicts(w.conflicts)
-		return spec.Finding[Out]{Outcome: spec.Illegal, Conflicts: w.conflicts}
+	if w.Refuted() {
+		return w.Finding()
 	}
-	return spec.Finding[Out]{Outcome: spec.Legal, Order: w.orderHolds(lasting, brief)}
+	place := make([]int64, len(w.holds))
+	for n, k := range ranks.Sorted(append(brief, lasting...), w.momentOf) {
+		place[k] = int64(n)
+	}
+	used := slices.DeleteFunc(w.byCall, func(i int32) bool { return w.in[i] == none })
+	return spec.Finding[Out]{Outcome: spec.Legal, Order: ranks.Sorted(used, func(i int32) int64 { return place[w.in[i]] })}
 }
+
+// momentOf returns when a lasting hold begins, or when a brief hold takes place.
+func (w *holdFinder) momentOf(hold int32) int64 { return min(w.holds[hold].from, w.holds[hold].until) }
 
 // checkLasting reports lasting holds that overlap, and tokens that do not
 // increase. `lasting` is sorted by the times when the holds began.
@@ -88,7 +90,7 @@ func (w *holdFinder) checkLasting(lasting []int32) {
 	for _, k := range lasting {
 		h := &w.holds[k]
 		if longest != nil && h.from < longest.until {
-			w.addConflict(w.explainOverlap(longest, h))
+			w.reportOverlap(longest, h)
 		}
 		if longest == nil || h.until > longest.until {
 			longest = h
@@ -97,7 +99,7 @@ func (w *holdFinder) checkLasting(lasting []int32) {
 			continue
 		}
 		if highest != nil && h.token <= highest.token && highest.until <= h.from {
-			w.addConflict(w.staleToken(highest, h))
+			w.reportStaleToken(highest, h)
 		}
 		if highest == nil || h.token > highest.token {
 			highest = h
@@ -112,42 +114,15 @@ func (w *holdFinder) checkLasting(lasting []int32) {
 func (w *holdFinder) scheduleBrief(lasting, brief []int32) {
 	for _, k := range brief {
 		h := &w.holds[k]
-		n, _ := slices.BinarySearchFunc(lasting, h.until, func(a int32, at int64) int {
-			return cmp.Compare(w.holds[a].from, at)
-		})
+		n := sort.Search(len(lasting), func(n int) bool { return w.holds[lasting[n]].from >= h.until })
 		if n == 0 || w.holds[lasting[n-1]].until <= h.until {
 			continue
 		}
 		around := &w.holds[lasting[n-1]] // the last lasting hold that began before h.until
 		if h.from < around.until {
-			w.addConflict(w.explainNested(around, h))
+			w.reportNested(around, h)
 			continue
 		}
 		h.until = around.until
 	}
-}
-
-// orderHolds returns the operations of all holds, in the order of the holds.
-// The position of a lasting hold depends on its beginning.
-func (w *holdFinder) orderHolds(lasting, brief []int32) []int32 {
-	moment := func(h *holding) int64 {
-		if h.isLasting() {
-			return h.from
-		}
-		return h.until
-	}
-	slices.SortFunc(brief, func(a, b int32) int { return cmp.Compare(w.holds[a].until, w.holds[b].until) })
-	out := make([]int32, 0, len(w.ops))
-	for len(lasting) > 0 || len(brief) > 0 {
-		var k int32
-		if len(lasting) == 0 || len(brief) > 0 && moment(&w.holds[brief[0]]) <= moment(&w.holds[lasting[0]]) {
-			k, brief = brief[0], brief[1:]
-		} else {
-			k, lasting = lasting[0], lasting[1:]
-		}
-		for i := w.holds[k].first; i != none; i = w.next[i] {
-			out = append(out, i)
-		}
-	}
-	return out
 }

@@ -1,10 +1,10 @@
 package lock
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
+	"github.com/capstan-dev/capstan/checker/internal/ranks"
 )
 
 type op = spec.Op[In, Out]
@@ -23,6 +23,7 @@ type holding struct {
 	// place at a single moment between `until` and `from`.
 	from, until int64
 	token       int64
+	nested      bool  // it has more than one acquire
 	tokenBy     int32 // the acquire that returned the token
 }
 
@@ -43,17 +44,13 @@ type owner struct {
 // holdFinder visits the operations in the order of their calls, and assigns
 // each to a hold of its owner.
 type holdFinder struct {
-	lock      Lock
-	ops       []op
-	byCall    []int32
-	holds     []holding
-	next      []int32 // by operation: the next operation of the same hold
-	tail      []int32 // by hold: the last operation so far
-	partner   []int32 // by acquire: its release; by release: its acquire
-	in        []int32 // by operation: its hold
-	owners    []owner
-	conflicts []spec.Conflict
-	why       string // why the holds cannot be determined
+	spec.Report[In, Out]
+	lock    Lock
+	byCall  []int32
+	holds   []holding
+	partner []int32 // by acquire: its release; by release: its acquire
+	in      []int32 // by operation: its hold
+	why     string  // why the holds cannot be determined
 }
 
 // findHolds finds the holds of all owners. If it cannot determine the holds, it
@@ -66,27 +63,22 @@ type holdFinder struct {
 // unless it is a release that ends a hold. A linearization does not need the
 // ignored operation.
 func findHolds(l Lock, ops []op, b spec.Budget) *holdFinder {
-	w := &holdFinder{lock: l, ops: ops, byCall: sortedByCall(ops), next: filledWithNone(len(ops)), partner: filledWithNone(len(ops)), in: filledWithNone(len(ops))}
-	index := map[int32]int32{}
-	for k, i := range w.byCall {
-		if k%4096 == 0 && b.Stopped() {
-			return w
+	w := &holdFinder{lock: l, byCall: spec.ByCall(ops, ranks.Upto(len(ops))), partner: slices.Repeat([]int32{none}, len(ops))}
+	w.Ops, w.in = ops, slices.Clone(w.partner)
+	var owners []*owner
+	byName := map[int32]*owner{}
+	for _, i := range w.byCall {
+		o := byName[ops[i].In.Owner]
+		if o == nil {
+			o = &owner{held: none, latest: none}
+			owners, byName[ops[i].In.Owner] = append(owners, o), o
 		}
-		id, ok := index[ops[i].In.Owner]
-		if !ok {
-			id = int32(len(w.owners))
-			index[ops[i].In.Owner] = id
-			w.owners = append(w.owners, owner{held: none, latest: none})
-		}
-		o := &w.owners[id]
-		w.addOp(o, i)
-		if w.why != "" {
+		if w.addOp(o, i); w.why != "" || b.Stopped() {
 			return w
 		}
 		o.latest = i
 	}
-	for k := range w.owners {
-		o := &w.owners[k]
+	for _, o := range owners {
 		if last := &ops[o.latest]; last.Crashed && last.In.Verb == Release && !o.broken {
 			w.lastRelease(o)
 		}
@@ -117,7 +109,7 @@ func (w *holdFinder) lastRelease(o *owner) {
 // effect.
 func (w *holdFinder) addOp(o *owner, i int32) {
 	if o.latest != none {
-		switch p := &w.ops[o.latest]; {
+		switch p := &w.Ops[o.latest]; {
 		case p.Crashed && o.broken:
 			return
 		case p.Crashed && !w.provesCrashed(o, i):
@@ -125,12 +117,12 @@ func (w *holdFinder) addOp(o *owner, i int32) {
 			return
 		case p.Crashed:
 			w.addToHold(o, o.latest)
-		case p.Return >= w.ops[i].Call:
+		case p.Return >= w.Ops[i].Call:
 			w.why = "operations of one owner overlap"
 			return
 		}
 	}
-	if !w.ops[i].Crashed && !o.broken {
+	if !w.Ops[i].Crashed && !o.broken {
 		w.addToHold(o, i)
 	}
 }
@@ -140,35 +132,36 @@ func (w *holdFinder) addOp(o *owner, i int32) {
 // crashed. If anyone may release the lock, operation i cannot prove this,
 // because another owner may have acquired or released the lock.
 func (w *holdFinder) provesCrashed(o *owner, i int32) bool {
-	if w.ops[i].Crashed || !w.lock.Owned {
+	if w.Ops[i].Crashed || !w.lock.Owned {
 		return false
 	}
-	if w.ops[o.latest].In.Verb == Acquire {
-		return len(o.open) == 0 && w.ops[i].In.Verb == Release
+	if w.Ops[o.latest].In.Verb == Acquire {
+		return len(o.open) == 0 && w.Ops[i].In.Verb == Release
 	}
-	return len(o.open) == w.lock.Limit && w.ops[i].In.Verb == Acquire
+	return len(o.open) == w.lock.Limit && w.Ops[i].In.Verb == Acquire
 }
 
 // addToHold adds an operation that took effect to a hold of its owner.
 func (w *holdFinder) addToHold(o *owner, i int32) {
-	if w.ops[i].In.Verb == Acquire {
+	if w.Ops[i].In.Verb == Acquire {
 		if len(o.open) == w.lock.Limit {
-			w.addConflict(w.tooManyAcquires(o, i))
+			w.reportTooManyAcquires(o, i)
 			o.broken = true
 			return
 		}
 		o.open = append(o.open, i)
 		if len(o.open) == 1 {
 			o.held = int32(len(w.holds))
-			w.holds = append(w.holds, holding{first: i, last: none, from: spec.Never, until: w.ops[i].Call, tokenBy: none})
-			w.tail = append(w.tail, none)
+			w.holds = append(w.holds, holding{first: i, last: none, from: spec.Never, until: w.Ops[i].Call, tokenBy: none})
+		} else {
+			w.holds[o.held].nested = true
 		}
 		w.extendHold(o.held, i)
 		w.setToken(o.held, i)
 		return
 	}
 	if len(o.open) == 0 {
-		w.addConflict(w.notHeld(o, i))
+		w.reportNotHeld(o, i)
 		o.broken = true
 		return
 	}
@@ -183,43 +176,19 @@ func (w *holdFinder) addToHold(o *owner, i int32) {
 
 func (w *holdFinder) extendHold(hold, i int32) {
 	h := &w.holds[hold]
-	h.from, h.until = min(h.from, w.ops[i].Return), max(h.until, w.ops[i].Call)
-	if t := w.tail[hold]; t != none {
-		w.next[t] = i
-	}
-	w.tail[hold], w.in[i] = i, hold
+	h.from, h.until = min(h.from, w.Ops[i].Return), max(h.until, w.Ops[i].Call)
+	w.in[i] = hold
 }
 
 func (w *holdFinder) setToken(hold, i int32) {
-	t := w.ops[i].Out.Token
-	if !w.lock.Fenced || t == 0 || w.ops[i].Crashed {
+	t := w.Ops[i].Out.Token
+	if !w.lock.Fenced || t == 0 || w.Ops[i].Crashed {
 		return
 	}
 	h := &w.holds[hold]
 	if h.token == 0 {
 		h.token, h.tokenBy = t, i
 	} else if h.token != t {
-		w.addConflict(w.twoTokens(h, i))
+		w.reportTwoTokens(h, i)
 	}
-}
-
-// sortedByCall returns the positions of ops, sorted by call time.
-func sortedByCall(ops []op) []int32 {
-	at := make([]int32, len(ops))
-	for i := range at {
-		at[i] = int32(i)
-	}
-	byCall := func(a, b int32) int { return cmp.Or(cmp.Compare(ops[a].Call, ops[b].Call), cmp.Compare(a, b)) }
-	if !slices.IsSortedFunc(at, byCall) {
-		slices.SortFunc(at, byCall)
-	}
-	return at
-}
-
-func filledWithNone(n int) []int32 {
-	s := make([]int32, n)
-	for i := range s {
-		s[i] = none
-	}
-	return s
 }

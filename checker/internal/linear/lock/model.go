@@ -87,7 +87,7 @@ func Model(l Lock) spec.Model[State, In, Out] {
 		Step:   l.transition,
 		Outs:   l.possibleOuts,
 		Pure:   func(In, Out) bool { return false },
-		Equal:  func(a, b State) bool { return a == b },
+		Equal:  spec.Same[State],
 		Hash:   State.hashState,
 		Object: l.newObject,
 	}

@@ -5,11 +5,10 @@
 package objects
 
 import (
-	"container/heap"
 	"math"
-	"slices"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
+	"github.com/capstan-dev/capstan/checker/internal/ranks"
 )
 
 // Verb is the kind of an operation on a box. A box is a stack or a priority
@@ -33,6 +32,19 @@ const None int32 = math.MinInt32
 
 func isPure(in In, out int32) bool { return in.Verb == Take && out == None }
 
+// boxOuts returns Model.Outs for a box. `next` returns the value that a take gets.
+func boxOuts[S any](next func(*S) int32) func(*S, In) []int32 {
+	return func(s *S, in In) []int32 {
+		switch {
+		case in.Verb == Put:
+			return []int32{0}
+		case s == nil:
+			return []int32{None}
+		}
+		return []int32{next(s)}
+	}
+}
+
 // Stack returns the specification of a stack: a take returns the latest value.
 // The answer to a put is 0. The answer to a take is the value, or None.
 func Stack() spec.Model[*cells, In, int32] {
@@ -47,15 +59,7 @@ func Stack() spec.Model[*cells, In, int32] {
 			}
 			return s.rest, out == s.value
 		},
-		Outs: func(s *cells, in In) []int32 {
-			switch {
-			case in.Verb == Put:
-				return []int32{0}
-			case s == nil:
-				return []int32{None}
-			}
-			return []int32{s.value}
-		},
+		Outs:  boxOuts(func(s *cells) int32 { return s.value }),
 		Pure:  isPure,
 		Equal: (*cells).equal,
 		Hash:  (*cells).hash,
@@ -94,29 +98,21 @@ func Priority() spec.Model[*tree[number], In, int32] {
 			v := s.least()
 			return decrement(s, v), out == v
 		},
-		Outs: func(s *tree[number], in In) []int32 {
-			switch {
-			case in.Verb == Put:
-				return []int32{0}
-			case s == nil:
-				return []int32{None}
-			}
-			return []int32{s.least()}
-		},
+		Outs:  boxOuts((*tree[number]).least),
 		Pure:  isPure,
 		Equal: equalTrees[number],
 		Hash:  (*tree[number]).hash,
 		Object: func() func(In, int32) bool {
-			var values minHeap
+			var values ranks.Heap
 			return func(in In, out int32) bool {
 				if in.Verb == Put {
-					heap.Push(&values, in.Value)
+					values.Push(in.Value, int64(in.Value))
 					return true
 				}
 				if len(values) == 0 {
 					return out == None
 				}
-				return heap.Pop(&values) == out
+				return values.Pop() == out
 			}
 		},
 	}
@@ -134,16 +130,4 @@ func decrement(t *tree[number], v int32) *tree[number] {
 		return t.set(v, n-1)
 	}
 	return t.remove(v)
-}
-
-type minHeap []int32
-
-func (a minHeap) Len() int           { return len(a) }
-func (a minHeap) Less(i, j int) bool { return a[i] < a[j] }
-func (a minHeap) Swap(i, j int)      { a[i], a[j] = a[j], a[i] }
-func (a *minHeap) Push(x any)        { *a = append(*a, x.(int32)) }
-func (a *minHeap) Pop() any {
-	x := (*a)[len(*a)-1]
-	*a = slices.Delete(*a, len(*a)-1, len(*a))
-	return x
 }

@@ -51,7 +51,7 @@ func Number(initial int64) spec.Model[int64, NumberIn, int64] {
 		},
 		Outs:  func(s int64, in NumberIn) []int64 { return []int64{after(s, in)} },
 		Pure:  func(in NumberIn, _ int64) bool { return in.Verb == ReadNumber },
-		Equal: func(a, b int64) bool { return a == b },
+		Equal: spec.Same[int64],
 		Hash:  func(s int64) uint64 { return mixHash(uint64(s)) },
 		Object: func() func(NumberIn, int64) bool {
 			value, there := initial, initial != NoNumber
@@ -73,20 +73,4 @@ func Number(initial int64) spec.Model[int64, NumberIn, int64] {
 			}
 		},
 	}
-}
-
-// NeedsNumber is like Needs, but for a register that holds a number. Each operation needs
-// all operations that change the number.
-func NeedsNumber(ops []spec.Op[NumberIn, int64]) [][]int32 {
-	var changes []int32
-	for i := range ops {
-		if ops[i].In.Verb != ReadNumber {
-			changes = append(changes, int32(i))
-		}
-	}
-	needs := make([][]int32, len(ops))
-	for i := range ops {
-		needs[i] = changes
-	}
-	return needs
 }

@@ -139,30 +139,27 @@ func TestSet(t *testing.T) {
 	compareWithBrute(t, subject(objects.Set(), in, mutate), 22, objects.NeedsSet)
 }
 
+// TestRegisters has transactions that write the initial value again.
 func TestRegisters(t *testing.T) {
-	in := func(r *rand.Rand, _ int) []objects.Access {
-		var in []objects.Access
+	in := func(r *rand.Rand, _ int) (in []objects.Step) {
 		for range 1 + r.IntN(3) {
-			in = append(in, objects.Access{Write: r.IntN(2) == 0, Key: r.Int32N(3), Value: r.Int32N(3)})
+			s := objects.Step{Key: r.Int32N(3)}
+			if r.IntN(2) == 0 {
+				s.Verb, s.Value = objects.WriteKey, []int32{objects.Empty, 0, 1}[r.IntN(3)]
+			}
+			in = append(in, s)
 		}
 		return in
 	}
-	mutate := func(r *rand.Rand, in []objects.Access, out []int32) []int32 {
-		changed := append([]int32{}, out...)
-		for len(changed) < len(in) {
-			changed = append(changed, objects.Unknown)
-		}
-		switch k := r.IntN(len(in)); r.IntN(6) {
-		case 0:
+	mutate := func(r *rand.Rand, in []objects.Step, out objects.Lists) objects.Lists {
+		changed, k := make(objects.Lists, len(in)), r.IntN(len(in))
+		if copy(changed, out); r.IntN(6) == 0 {
 			return changed[:k]
-		case 1:
-			changed[k] = objects.Unknown
-		default:
-			changed[k] = r.Int32N(3)
 		}
+		changed[k] = objects.Lists{nil, {}, {0}, {1}}[r.IntN(4)]
 		return changed
 	}
-	compareWithBrute(t, subject(objects.Registers(map[int32]int32{0: 1, 1: 0}), in, mutate), 6, objects.NeedsRegisters)
+	compareWithBrute(t, subject(objects.Transactions(), in, mutate), 6, objects.NeedsTransactions)
 }
 
 func TestTransactions(t *testing.T) {
@@ -173,8 +170,8 @@ func TestTransactions(t *testing.T) {
 		}
 		return in
 	}
-	mutate := func(r *rand.Rand, in []objects.Step, out [][]int32) [][]int32 {
-		changed := make([][]int32, len(in))
+	mutate := func(r *rand.Rand, in []objects.Step, out objects.Lists) objects.Lists {
+		changed := make(objects.Lists, len(in))
 		copy(changed, out)
 		switch k := r.IntN(len(in)); r.IntN(6) {
 		case 0:
@@ -192,7 +189,7 @@ func TestTransactions(t *testing.T) {
 		}
 		return changed
 	}
-	compareWithBrute(t, subject(objects.Transactions(), in, mutate), 7, nil)
+	compareWithBrute(t, subject(objects.Transactions(), in, mutate), 7, objects.NeedsTransactions)
 }
 
 func TestSemaphore(t *testing.T) {

@@ -30,7 +30,7 @@ func Semaphore(permits int32) spec.Model[int32, Permits, bool] {
 			return []bool{true}
 		},
 		Pure:  func(n Permits, out bool) bool { return !out || n == 0 },
-		Equal: func(a, b int32) bool { return a == b },
+		Equal: spec.Same[int32],
 		Hash:  func(s int32) uint64 { return uint64(uint32(s)) },
 		Object: func() func(Permits, bool) bool {
 			free := permits

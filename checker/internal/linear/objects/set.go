@@ -5,7 +5,8 @@ import "github.com/capstan-dev/capstan/checker/internal/linear/spec"
 // SetVerb is the kind of an operation on a set.
 type SetVerb uint8
 
-// These are the operations of a set. ReadAll returns all elements.
+// These are the operations of a set. ReadAll returns all elements. The others
+// have the same numbers as in package addremoveset.
 const (
 	Contains SetVerb = iota
 	Add
@@ -92,20 +93,4 @@ func Set() spec.Model[*tree[number], SetIn, SetOut] {
 			}
 		},
 	}
-}
-
-// NeedsSet is like Needs, but for a set. Each operation needs all other operations that
-// change the set: a read of all elements sees each of them.
-func NeedsSet(ops []spec.Op[SetIn, SetOut]) [][]int32 {
-	var changes []int32
-	for i := range ops {
-		if v := ops[i].In.Verb; v == Add || v == Remove {
-			changes = append(changes, int32(i))
-		}
-	}
-	needs := make([][]int32, len(ops))
-	for i := range ops {
-		needs[i] = changes
-	}
-	return needs
 }

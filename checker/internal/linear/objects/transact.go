@@ -17,6 +17,9 @@ const (
 	AppendToKey          // the value is appended to the list
 )
 
+// Empty is the value of a write that leaves the list empty, as it was at first.
+const Empty = -1
+
 // Step reads or changes the list of one key.
 type Step struct {
 	Verb  StepVerb
@@ -24,19 +27,26 @@ type Step struct {
 	Value int32
 }
 
+// Lists is the answer to a transaction. It has an entry for each step. For a read, the
+// entry is the list that it returned, with the oldest element first, or nil if the list
+// is unknown. An empty list is not nil. For other steps, the entry has no meaning.
+// Missing entries count as unknown.
+type Lists [][]int32
+
+// UnmarshalJSON reads the answer that a certificate assumes for a crashed transaction.
+// Its form differs between releases, and an unknown answer fits every state.
+func (*Lists) UnmarshalJSON([]byte) error { return nil }
+
+// KeyLists is the state of all keys.
+type KeyLists = *tree[*cells]
+
 // Transactions returns the specification of many lists, one for each key. An
 // operation reads and changes some of the lists atomically, step by step. A
 // read sees the earlier changes of its operation.
-//
-// The answer to an operation has an entry for each step. For a read, the entry
-// is the list that it returned, with the oldest element first, or nil if the
-// list is unknown. An empty list is not nil. For other steps, the entry has no
-// meaning. If the answer has fewer entries than steps, the missing entries
-// count as unknown.
-func Transactions() spec.Model[*tree[*cells], []Step, [][]int32] {
-	return spec.Model[*tree[*cells], []Step, [][]int32]{
+func Transactions() spec.Model[KeyLists, []Step, Lists] {
+	return spec.Model[KeyLists, []Step, Lists]{
 		Name: "transactions",
-		Step: func(s *tree[*cells], in []Step, out [][]int32) (*tree[*cells], bool) {
+		Step: func(s KeyLists, in []Step, out Lists) (KeyLists, bool) {
 			before := s
 			for k, a := range in {
 				if a.Verb != ReadKey {
@@ -52,8 +62,8 @@ func Transactions() spec.Model[*tree[*cells], []Step, [][]int32] {
 			}
 			return s, true
 		},
-		Outs: func(s *tree[*cells], in []Step) [][][]int32 {
-			out := make([][]int32, len(in))
+		Outs: func(s KeyLists, in []Step) []Lists {
+			out := make(Lists, len(in))
 			for k, a := range in {
 				if a.Verb != ReadKey {
 					s = applyStep(s, a)
@@ -62,18 +72,21 @@ func Transactions() spec.Model[*tree[*cells], []Step, [][]int32] {
 				v, _ := s.get(a.Key)
 				out[k] = v.toSlice()
 			}
-			return [][][]int32{out}
+			return []Lists{out}
 		},
-		Pure: func(in []Step, _ [][]int32) bool {
+		Pure: func(in []Step, _ Lists) bool {
 			return !slices.ContainsFunc(in, func(a Step) bool { return a.Verb != ReadKey })
 		},
 		Equal:  equalTrees[*cells],
-		Hash:   (*tree[*cells]).hash,
+		Hash:   KeyLists.hash,
 		Object: newTransactional,
 	}
 }
 
-func applyStep(s *tree[*cells], a Step) *tree[*cells] {
+func applyStep(s KeyLists, a Step) KeyLists {
+	if a.Value == Empty {
+		return s.remove(a.Key)
+	}
 	var v *cells
 	if a.Verb == AppendToKey {
 		v, _ = s.get(a.Key)
@@ -81,11 +94,13 @@ func applyStep(s *tree[*cells], a Step) *tree[*cells] {
 	return s.set(a.Key, v.push(a.Value))
 }
 
-func newTransactional() func([]Step, [][]int32) bool {
+func newTransactional() func([]Step, Lists) bool {
 	values := map[int32][]int32{}
-	return func(in []Step, out [][]int32) bool {
+	return func(in []Step, out Lists) bool {
 		for k, a := range in {
 			switch {
+			case a.Verb == WriteKey && a.Value == Empty:
+				delete(values, a.Key)
 			case a.Verb == WriteKey:
 				values[a.Key] = []int32{a.Value}
 			case a.Verb == AppendToKey:

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
+	"github.com/capstan-dev/capstan/checker/internal/ranks"
 )
 
 // defaultSums is the maximum number of steps of the search for crashed adds, if
@@ -17,145 +18,106 @@ const defaultSums = 2_000_000
 // after a failed search.
 const maxProof = 200
 
+// pool holds the crashed adds with one absolute delta, sorted by call time. They are
+// used from the beginning.
+type pool struct {
+	amount int64
+	adds   []int32
+	used   int
+}
+
+// poolCrashed returns the pools, the largest amount first.
+func (d *addGet) poolCrashed() (pools []pool) {
+	for _, i := range ranks.Sorted(d.crashed, func(i int32) int64 { return -d.sign * d.Ops[i].In.Delta }) {
+		if amount := d.sign * d.Ops[i].In.Delta; pools == nil || pools[len(pools)-1].amount != amount {
+			pools = append(pools, pool{amount: amount})
+		}
+		last := &pools[len(pools)-1]
+		last.adds = append(last.adds, i)
+	}
+	return pools
+}
+
 // gapSearch finds out which crashed adds explain the gaps between the known
 // values of the counter. If the adds have different deltas, this can take
 // exponential time (subset sum problem), so the number of steps is limited.
 type gapSearch struct {
 	*addGet
-	gaps    []int32         // the levels that have a gap before them
-	amounts []int64         // the absolute deltas of the crashed adds, descending
-	pools   [][]int32       // by amount: the crashed adds with this delta, sorted by call time
-	used    []int32         // by amount: how many of its adds are used, from the beginning
-	chosen  [][]int32       // by gap: the adds that fill it
-	dead    map[string]bool // values of g and `used` for which fillFrom failed
-	steps   int64
-	why     string // why the search was given up
+	pools []pool
+	dead  map[string]bool // the uses of the pools for which fillAll failed; their sum determines the gap
+	steps int64
 }
 
-// fillDifferent fills gaps with crashed adds that have different deltas.
-func (d *addGet) fillDifferent(gaps []int32) {
-	s := &gapSearch{addGet: d, gaps: gaps, chosen: make([][]int32, len(gaps)), dead: map[string]bool{}, steps: d.b.Steps}
-	if s.steps == 0 {
-		s.steps = defaultSums
-	}
-	pools := map[int64][]int32{}
-	for _, i := range d.crashed {
-		a := d.sign * d.ops[i].In.Delta
-		if pools[a] == nil {
-			s.amounts = append(s.amounts, a)
-		}
-		pools[a] = append(pools[a], i)
-	}
-	slices.SortFunc(s.amounts, func(a, b int64) int { return cmp.Compare(b, a) })
-	for _, a := range s.amounts {
-		s.pools = append(s.pools, pools[a])
-	}
-	s.used = make([]int32, len(s.amounts))
+// fillDifferent fills the gaps before some levels with crashed adds that have different deltas.
+func (d *addGet) fillDifferent(gaps []int32, pools []pool) {
+	s := &gapSearch{d, pools, map[string]bool{}, cmp.Or(d.b.Steps, defaultSums)}
 	switch {
-	case s.fillFrom(0):
-		for g, ops := range s.chosen {
-			for _, i := range ops {
-				d.group[i] = 3 * gaps[g]
-			}
-		}
-	case s.why != "":
-		d.why = s.why
+	case s.fillAll(gaps):
+	case d.b.Stopped():
+		d.why = spec.OutOfTime
+	case s.steps < 0:
+		d.why = "it is unknown which adds without an answer took effect: " + spec.OutOfSteps
 	default:
 		d.reportNoSum(gaps)
 	}
 }
 
-// fillFrom fills gap g and all later gaps. fillFrom returns false if this is
-// impossible.
-func (s *gapSearch) fillFrom(g int) bool {
-	if g == len(s.gaps) {
+func (s *gapSearch) fillAll(gaps []int32) bool {
+	if len(gaps) == 0 {
 		return true
 	}
-	key := make([]byte, 0, 4*len(s.used)+4)
-	key = binary.LittleEndian.AppendUint32(key, uint32(g))
-	for _, n := range s.used {
-		key = binary.LittleEndian.AppendUint32(key, uint32(n))
+	var key []byte
+	for _, p := range s.pools {
+		key = binary.AppendUvarint(key, uint64(p.used))
 	}
-	if s.dead[string(key)] {
-		return false
-	}
-	if s.fillSum(g, 0, s.levels[s.gaps[g]].gap) {
+	if !s.dead[string(key)] && s.fillFirst(gaps, s.pools, s.levels[gaps[0]].gap) {
 		return true
 	}
-	if s.why == "" {
-		s.dead[string(key)] = true
-	}
+	s.dead[string(key)] = true
 	return false
 }
 
-// fillSum fills the rest of gap g, and all later gaps. `left` is the sum that
-// is still missing in gap g. fillSum uses only the amounts from position a on.
-// For each amount, it first tries to use as many adds as possible.
-func (s *gapSearch) fillSum(g, a int, left int64) bool {
+// fillFirst takes the sum that is left of the first gap from some pools, and then fills
+// the other gaps. From each pool, it first tries to use as many adds as possible.
+func (s *gapSearch) fillFirst(gaps []int32, pools []pool, left int64) bool {
 	if left == 0 {
-		return s.fillFrom(g + 1)
+		return s.fillAll(gaps[1:])
 	}
-	if s.steps--; s.steps < 0 || s.b.Stopped() {
-		if s.why = "it is unknown which adds without an answer took effect: " + spec.OutOfSteps; s.b.Stopped() {
-			s.why = spec.OutOfTime
-		}
+	for len(pools) > 0 && pools[0].amount > left {
+		pools = pools[1:]
+	}
+	if s.steps--; s.steps < 0 || s.b.Stopped() || len(pools) == 0 {
 		return false
 	}
-	for a < len(s.amounts) && s.amounts[a] > left {
-		a++
+	p, deadline := &pools[0], s.Ops[s.levels[gaps[0]].deadline].Return
+	before, most := p.used, p.used
+	for most < len(p.adds) && s.Ops[p.adds[most]].Call <= deadline && int64(most-before+1)*p.amount <= left {
+		most++
 	}
-	if a == len(s.amounts) {
-		return false
-	}
-	deadline := s.ops[s.levels[s.gaps[g]].deadline].Return
-	pool, before, chosen := s.pools[a], s.used[a], len(s.chosen[g])
-	n := before
-	for int(n) < len(pool) && s.ops[pool[n]].Call <= deadline && left >= s.amounts[a] {
-		s.chosen[g] = append(s.chosen[g], pool[n])
-		n++
-		left -= s.amounts[a]
-	}
-	for ; n >= before; n-- {
-		s.used[a] = n
-		if s.fillSum(g, a+1, left) {
+	for n := most; n >= before; n-- {
+		if p.used = n; s.fillFirst(gaps, pools[1:], left-int64(n-before)*p.amount) {
+			for _, i := range p.adds[before:n] {
+				s.group[i] = 3 * gaps[0]
+			}
 			return true
 		}
-		if s.why != "" || n == before {
-			break
-		}
-		left += s.amounts[a]
-		s.chosen[g] = s.chosen[g][:chosen+int(n-before)-1]
 	}
-	s.used[a], s.chosen[g] = before, s.chosen[g][:chosen]
 	return false
 }
 
 // reportNoSum reports that no choice of crashed adds fills all gaps.
 func (d *addGet) reportNoSum(gaps []int32) {
-	last := gaps[len(gaps)-1]
-	var of []int32
-	for _, l := range d.levels[:last+1] {
-		of = append(of, l.add)
-		if l.gap > 0 {
-			of = append(of, l.knownBy(), l.deadline)
-		}
-	}
-	deadline := d.ops[d.levels[last].deadline].Return
-	for _, i := range d.crashed {
-		if d.ops[i].Call <= deadline {
-			of = append(of, i)
+	last := d.levels[gaps[len(gaps)-1]]
+	of := slices.DeleteFunc(slices.Clone(d.crashed), func(i int32) bool { return d.Ops[i].Call > d.Ops[last.deadline].Return })
+	for _, l := range d.levels[:gaps[len(gaps)-1]+1] {
+		if of = append(of, l.add); l.gap > 0 {
+			of = append(of, l.knownBy, l.deadline)
 		}
 	}
 	if len(of) > maxProof {
 		d.why = "adds without an answer, of different amounts, cannot explain all values, but it takes too many operations to show it"
 		return
 	}
-	x := d.levels[last].knownBy()
-	d.add(d.ops[x].Return, func() spec.Conflict {
-		return spec.NewConflict(d.ops, describeNoSum(len(gaps), x), of...)
-	})
-}
-
-func describeNoSum(gaps int, x int32) string {
-	return fmt.Sprintf("some of the values up to that of {%d} need adds without an answer before them, at %d places, but no choice of those that had begun makes up the right sum at each", x, gaps)
+	say := "some of the values up to that of {%d} need adds without an answer before them, at %d places, but no choice of those that had begun makes up the right sum at each"
+	d.Refute(fmt.Sprintf(say, last.knownBy, len(gaps)), of...)
 }

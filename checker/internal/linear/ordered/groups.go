@@ -11,28 +11,55 @@ package ordered
 
 import (
 	"cmp"
-	"math"
+	"iter"
 	"slices"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/judge"
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 	"github.com/capstan-dev/capstan/checker/internal/ranks"
+	"github.com/capstan-dev/capstan/checker/internal/txn/decide"
 )
 
 // leftOut is the group of operations that have no place in the order. These
 // operations took no effect, or are illegal by themselves.
 const leftOut = -1
 
-// pair is a contradiction between two operations. According to their groups,
-// the operation `first` comes before the operation `second`. But `first` was
-// called after `second` had returned.
-type pair struct{ first, second int32 }
+// bytesEach is the approximate memory for each operation.
+const bytesEach = 200
+
+// grouping holds the group of each operation, and the conflicts found so far.
+type grouping[In, Out any] struct {
+	spec.Report[In, Out]
+	group []int32
+}
+
+func newGrouping[In, Out any](ops []spec.Op[In, Out]) grouping[In, Out] {
+	return grouping[In, Out]{spec.Report[In, Out]{Ops: ops}, slices.Repeat([]int32{leftOut}, len(ops))}
+}
+
+// runs yields the completed operations in ascending order of a number in their
+// answers, all with the same number at once.
+func (d *grouping[In, Out]) runs(number func(Out) int64) iter.Seq[[]int32] {
+	key := func(i int32) int64 { return number(d.Ops[i].Out) }
+	return func(yield func([]int32) bool) {
+		rest := ranks.Sorted(spec.Where(d.Ops, func(o *spec.Op[In, Out]) bool { return !o.Crashed }), key)
+		for n := 1; len(rest) > 0; n++ {
+			if n == len(rest) || key(rest[n]) != key(rest[0]) {
+				if !yield(rest[:n]) {
+					return
+				}
+				rest, n = rest[n:], 0
+			}
+		}
+	}
+}
 
 // translate returns the operations as transactions. The operation that was called
 // first in a group can always come first in it. So it reads the version of the
 // previous group, and writes the version that the rest of its group reads.
-func translate[In, Out any](ops []spec.Op[In, Out], group []int32, groups int32) *judge.History {
-	first, writes := slices.Repeat([]int32{leftOut}, int(groups)), 0
+func (d *grouping[In, Out]) translate(groups int) *judge.History {
+	ops, group := d.Ops, d.group
+	first, writes := slices.Repeat([]int32{leftOut}, groups), 0
 	for i, g := range group {
 		switch {
 		case g == leftOut:
@@ -68,14 +95,14 @@ func translate[In, Out any](ops []spec.Op[In, Out], group []int32, groups int32)
 // deadlines returns, for each state of the object, the operation that returned
 // first among those on this state and all later ones, or -1. Each state has `each`
 // groups.
-func deadlines[In, Out any](ops []spec.Op[In, Out], group []int32, states, each int) []int32 {
+func (d *grouping[In, Out]) deadlines(states, each int) []int32 {
 	first := slices.Repeat([]int32{-1}, states)
 	offer := func(state int, i int32) {
-		if i >= 0 && (first[state] < 0 || ops[i].Return < ops[first[state]].Return) {
+		if i >= 0 && (first[state] < 0 || d.Ops[i].Return < d.Ops[first[state]].Return) {
 			first[state] = i
 		}
 	}
-	for i, g := range group {
+	for i, g := range d.group {
 		if g != leftOut {
 			offer(int(g)/each, int32(i))
 		}
@@ -86,71 +113,20 @@ func deadlines[In, Out any](ops []spec.Op[In, Out], group []int32, states, each 
 	return first
 }
 
-// findings collects conflicts. A conflict and its explanation are created only
-// when the conflict is reported.
-type findings struct {
-	found []flaw
-}
-
-type flaw struct {
-	at  int64
-	say func() spec.Conflict
-}
-
-func (t *findings) add(at int64, say func() spec.Conflict) { t.found = append(t.found, flaw{at, say}) }
-
-func (t *findings) conflicts() []spec.Conflict {
-	slices.SortStableFunc(t.found, func(a, b flaw) int { return cmp.Compare(a.at, b.at) })
-	var out []spec.Conflict
-	for _, f := range t.found[:min(len(t.found), spec.MaxConflicts)] {
-		out = append(out, f.say())
+// decide asks the judge whether the order of the groups agrees with real time. If
+// operation x returned before y was called, although the group of y comes first, it
+// calls `describe`, which also returns the other operations of the conflict.
+func (d *grouping[In, Out]) decide(groups int, b spec.Budget, describe func(x, y int32) (string, []int32)) spec.Finding[Out] {
+	h := d.translate(groups)
+	f, clashes := judge.Decide[Out](h, b) // there is only one chain, so they are all Reversed
+	slices.SortStableFunc(clashes, func(a, b decide.Clash) int { return cmp.Compare(h.Calls[a.A.Began], h.Calls[b.A.Began]) })
+	for _, c := range clashes[:min(len(clashes), spec.MaxConflicts)] {
+		x, y := h.Ops[c.A.Ended], h.Ops[c.A.Began]
+		say, more := describe(x, y)
+		d.RefuteShown(d.Ops[y].Call, say, append(more, x, y)...)
 	}
-	spec.SortConflicts(out)
-	return out
-}
-
-// decideByGroups asks the judge whether the order of the groups agrees with real
-// time. `explain` returns the conflict for two operations that contradict each other.
-func decideByGroups[In, Out any](ops []spec.Op[In, Out], group []int32, groups int32, b spec.Budget, t *findings, explain func(pair) spec.Conflict) spec.Finding[Out] {
-	h := translate(ops, group, groups)
-	f, clashes := judge.Decide[Out](h, b)
-	for _, c := range clashes { // there is only one chain, so they are all Reversed
-		p := pair{h.Ops[c.A.Began], h.Ops[c.A.Ended]}
-		t.add(max(ops[p.first].Call, ops[p.second].Return), func() spec.Conflict { return explain(p) })
-	}
-	if f.Outcome != spec.Undecided && len(t.found) > 0 {
-		return spec.Finding[Out]{Outcome: spec.Illegal, Conflicts: t.conflicts()}
+	if f.Outcome != spec.Undecided && d.Refuted() {
+		return d.Finding()
 	}
 	return f
-}
-
-// overBudget reports whether n operations and elements need more memory than
-// the budget allows.
-func overBudget(b spec.Budget, n int) bool {
-	const bytesEach = 200
-	return b.Bytes > 0 && int64(n)*bytesEach > b.Bytes
-}
-
-// indexUpdates numbers the added elements. `slots` has the number of each
-// element, and `by` the operation that added it. `put` returns the element that
-// an operation adds. `unique` is false if an element was added twice.
-func indexUpdates[In, Out any](ops []spec.Op[In, Out], put func(In) (int32, bool)) (slots *ranks.Slots, by []int32, unique bool) {
-	low, high, n := int32(math.MaxInt32), int32(math.MinInt32), 0
-	for i := range ops {
-		if v, ok := put(ops[i].In); ok {
-			low, high, n = min(low, v), max(high, v), n+1
-		}
-	}
-	slots, by = ranks.NewSlots(low, high, n), make([]int32, 0, n)
-	for i := range ops {
-		v, ok := put(ops[i].In)
-		if !ok {
-			continue
-		}
-		if _, added := slots.Add(v); !added {
-			return nil, nil, false
-		}
-		by = append(by, int32(i))
-	}
-	return slots, by, true
 }

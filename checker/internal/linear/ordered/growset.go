@@ -1,11 +1,11 @@
 package ordered
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
-	"github.com/capstan-dev/capstan/checker/internal/ranks"
 )
 
 // SetIn is the input of an operation on a set: an add of V if Add is true, and
@@ -18,8 +18,6 @@ type SetIn struct {
 // SetOut is the answer to a read. The elements may have any order. SetOut is
 // zero for an add.
 type SetOut struct{ Set []int32 }
-
-type setOp = spec.Op[SetIn, SetOut]
 
 // SetModel returns the specification of a set that has no operation to remove
 // elements. The state of the model is the sorted list of elements.
@@ -43,8 +41,8 @@ func SetModel() spec.Model[[]int32, SetIn, SetOut] {
 			return []SetOut{{Set: s}}
 		},
 		Pure:  func(in SetIn, _ SetOut) bool { return !in.Add },
-		Equal: func(a, b []int32) bool { return slices.Equal(a, b) },
-		Hash:  hashAll,
+		Equal: slices.Equal[[]int32],
+		Hash:  spec.HashAll,
 		Object: func() func(SetIn, SetOut) bool {
 			return (&growing{read: map[int32]int{}}).apply
 		},
@@ -76,19 +74,15 @@ func (g *growing) apply(in SetIn, out SetOut) bool {
 	return len(out.Set) == len(g.read)
 }
 
-type growSet struct {
-	findings
-	ops    []setOp
-	slots  *ranks.Slots
-	by     []int32   // by slot: the operation that added the element
-	info   []element // by slot
-	levels []int32   // by level: a read that returned exactly the elements of this level and below; -1 for level 0, the empty set
-	size   int       // number of elements of all levels
-}
-
-type element struct {
-	level int32 // level of the smallest read that returned the element, or 0
-	read  int32 // 1 + the last read that returned the element
+func setKind() kind[SetIn, SetOut] {
+	return kind[SetIn, SetOut]{
+		put:  func(in SetIn) (int32, bool) { return in.V, in.Add },
+		got:  func(out SetOut) []int32 { return out.Set },
+		verb: "add", done: "added",
+		twice: func(r, v, _ int32) string {
+			return fmt.Sprintf("{%d} returned {=%d} twice, but a set has an element once", r, v)
+		},
+	}
 }
 
 // DecideSet decides whether the history of a set without removals is
@@ -100,160 +94,38 @@ type element struct {
 // also returned all elements of the other read. So the sizes of the reads
 // determine the order of the operations. The add of an element comes after the
 // largest read that did not return the element, and before the smallest read
-// that returned it. If no read returned an element, the add of this element
-// comes after all reads.
+// that returned it.
 func DecideSet(ops []spec.Op[SetIn, SetOut], b spec.Budget) spec.Finding[SetOut] {
-	if overBudget(b, len(ops)) {
-		return spec.Finding[SetOut]{Why: spec.OutOfMemory}
-	}
-	slots, by, unique := indexUpdates(ops, addedElement)
-	if !unique {
-		return spec.Finding[SetOut]{Outcome: spec.Inapplicable, Why: "an element is added twice"}
-	}
-	s := &growSet{ops: ops, slots: slots, by: by, info: make([]element, len(by)), levels: []int32{-1}}
-	group := make([]int32, len(ops))
-	for n, r := range s.readsBySize(group) {
-		if n&255 == 0 && b.Stopped() {
-			return spec.Finding[SetOut]{Why: spec.OutOfTime}
+	return setKind().decide(ops, b, func(c *collection[SetIn, SetOut], reads []int32) {
+		for n, size := 0, 0; n < len(reads) && !b.Stopped(); n++ { // size is that of the last level
+			r := reads[n]
+			switch known, sound := c.isSound(r); {
+			case !sound:
+				continue
+			case known < size:
+				reportIncomparable(c, r)
+				continue
+			case len(c.elements(r)) > size:
+				for _, v := range c.elements(r) {
+					level := &c.level[c.Lookup(v)]
+					*level = cmp.Or(*level, int32(len(c.shownBy)))
+				}
+				c.shownBy, size = append(c.shownBy, r), len(c.elements(r))
+			}
+			c.group[r] = int32(2 * (len(c.shownBy) - 1))
 		}
-		group[r] = leftOut
-		if s.includeRead(r) {
-			group[r] = int32(2 * (len(s.levels) - 1))
-		}
-	}
-	last := int32(2 * (len(s.levels) - 1))
-	for slot, i := range by {
-		group[i] = last + 1
-		if level := s.info[slot].level; level > 0 {
-			group[i] = 2*level - 1
-		} else if ops[i].Crashed {
-			group[i] = leftOut
-		}
-	}
-	return decideByGroups(ops, group, last+2, b, &s.findings, s.describePair)
-}
-
-func addedElement(in SetIn) (int32, bool) { return in.V, in.Add }
-
-// readsBySize returns the reads, sorted by their number of elements.
-func (s *growSet) readsBySize(group []int32) []int32 {
-	var reads []int32
-	var sizes []int64
-	for i := range s.ops {
-		switch o := &s.ops[i]; {
-		case o.In.Add:
-		case o.Crashed:
-			group[i] = leftOut
-		default:
-			reads, sizes = append(reads, int32(i)), append(sizes, int64(len(o.Out.Set)))
-		}
-	}
-	order := ranks.Ascending(sizes)
-	for k, i := range order {
-		order[k] = reads[i]
-	}
-	return order
-}
-
-// includeRead compares read r with the largest read before it. If r returned
-// more elements, r becomes a new level. includeRead returns false if r is
-// illegal by itself, or if r contradicts the other read.
-func (s *growSet) includeRead(r int32) bool {
-	o := &s.ops[r]
-	known := 0
-	for _, v := range o.Out.Set {
-		slot := s.slots.Lookup(v)
-		if slot < 0 {
-			s.add(o.Return, func() spec.Conflict { return spec.NewConflict(s.ops, describeUnknown(r, v, "added"), r) })
-			return false
-		}
-		e := &s.info[slot]
-		if e.read == r+1 {
-			s.add(o.Return, func() spec.Conflict {
-				return spec.NewConflict(s.ops, fmt.Sprintf("{%d} returned {=%d} twice, but a set has an element once", r, v), r, s.by[slot])
-			})
-			return false
-		}
-		e.read = r + 1
-		if e.level > 0 {
-			known++
-		}
-	}
-	if known < s.size {
-		s.reportIncomparable(r)
-		return false
-	}
-	if len(o.Out.Set) == s.size {
-		return true
-	}
-	level := int32(len(s.levels))
-	for _, v := range o.Out.Set {
-		if e := &s.info[s.slots.Lookup(v)]; e.level == 0 {
-			e.level = level
-		}
-	}
-	s.levels, s.size = append(s.levels, r), len(o.Out.Set)
-	return true
-}
-
-// reportIncomparable reports that read r and the read of the last level
-// contradict each other: each of them returned an element that the other one
-// lacks.
-func (s *growSet) reportIncomparable(r int32) {
-	small := s.levels[len(s.levels)-1]
-	var x, y int32
-	for _, v := range s.ops[small].Out.Set {
-		if s.info[s.slots.Lookup(v)].read != r+1 {
-			x = v
-			break
-		}
-	}
-	for _, v := range s.ops[r].Out.Set {
-		if s.info[s.slots.Lookup(v)].level == 0 {
-			y = v
-			break
-		}
-	}
-	s.add(max(s.ops[r].Return, s.ops[small].Return), func() spec.Conflict {
-		return spec.NewConflict(s.ops, fmt.Sprintf("{%d} has {=%d} and not {=%d}, {%d} has {=%d} and not {=%d}: whichever of them was added first, one read missed it",
-			small, x, y, r, y, x), small, r, s.by[s.slots.Lookup(x)], s.by[s.slots.Lookup(y)])
 	})
 }
 
-func (s *growSet) describePair(p pair) spec.Conflict {
-	y, x := p.first, p.second
-	before := fmt.Sprintf("{%d} returned {%d<%d} before {%d} began", x, x, y, y)
-	first, second := &s.ops[y], &s.ops[x]
-	switch {
-	case !first.In.Add && second.In.Add:
-		return spec.NewConflict(s.ops, fmt.Sprintf("%s, yet {%d} does not have {=%d}", before, y, second.In.V), x, y)
-	case !first.In.Add:
-		v := s.missingElement(first, second)
-		return spec.NewConflict(s.ops, fmt.Sprintf("%s and had {=%d}, yet {%d} does not", before, v, y), x, y, s.by[s.slots.Lookup(v)])
-	case !second.In.Add:
-		return spec.NewConflict(s.ops, fmt.Sprintf("{%d} had {=%d} and returned {%d<%d} before {%d} began to add it", x, first.In.V, x, y, y), x, y)
-	}
-	r := s.levels[s.info[s.slots.Lookup(first.In.V)].level]
-	return spec.NewConflict(s.ops, fmt.Sprintf("%s, yet {%d} has {=%d} and not {=%d}", before, r, first.In.V, second.In.V), x, y, r)
+// reportIncomparable reports that read r and the read of the last level each
+// returned an element that the other one lacks.
+func reportIncomparable(c *collection[SetIn, SetOut], r int32) {
+	small := c.shownBy[len(c.shownBy)-1]
+	x := c.firstOf(small, func(slot int32) bool { return c.lastRead[slot] != r+1 })
+	y := c.firstOf(r, func(slot int32) bool { return c.level[slot] == 0 })
+	say := fmt.Sprintf("{%d} has {=%d} and not {=%d}, {%d} has {=%d} and not {=%d}: whichever of them was added first, one read missed it", small, x, y, r, y, x)
+	c.Refute(say, small, r, c.adder(x), c.adder(y))
 }
 
-// missingElement returns an element that `large` has and `small` lacks.
-func (s *growSet) missingElement(small, large *setOp) int32 {
-	has := make(map[int32]bool, len(small.Out.Set))
-	for _, v := range small.Out.Set {
-		has[v] = true
-	}
-	for _, v := range large.Out.Set {
-		if !has[v] {
-			return v
-		}
-	}
-	panic("order: a read of a higher level has nothing more")
-}
-
-// SetNeeds returns, for each operation, the operations that must stay in the
-// history so that this operation stays legal (see package spec). A read needs
-// the adds of the elements that it returned.
-func SetNeeds(ops []spec.Op[SetIn, SetOut]) [][]int32 {
-	return needsOfReads(ops, addedElement, func(out SetOut) []int32 { return out.Set })
-}
+// SetNeeds is explained in package spec. A read needs the adds of its elements.
+func SetNeeds(ops []spec.Op[SetIn, SetOut]) [][]int32 { return setKind().needs(ops) }

@@ -15,6 +15,11 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/linear/spectest"
 )
 
+type (
+	listOp = spec.Op[ListIn, ListOut]
+	setOp  = spec.Op[SetIn, SetOut]
+)
+
 // object is a kind of object, such as a list, with what its tests need.
 type object[S, In, Out any] struct {
 	spectest.Subject[S, In, Out]

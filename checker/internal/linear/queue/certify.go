@@ -1,132 +1,99 @@
 package queue
 
 import (
-	"cmp"
+	"math"
 	"slices"
-	"sort"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 	"github.com/capstan-dev/capstan/checker/internal/ranks"
 )
 
-// item is a value, or a dequeue that found the queue empty. buildLinearization
-// treats such a dequeue like a value that was enqueued and dequeued at one
-// moment.
-type item struct {
-	enq, deq int32 // operations, or -1; for a dequeue that found the queue empty, both fields contain this dequeue
-	in0, in1 int64
-	out0     int64
-	out1     int64
-}
-
 // buildLinearization returns the finding with a linearization. Such a
-// linearization exists, because Decide found no flaws.
+// linearization exists, because Decide found no conflict.
 func (d *decider) buildLinearization() spec.Finding[Out] {
 	f := spec.Finding[Out]{Outcome: spec.Legal, Assumed: map[int32]Out{}}
-	items := d.items(&f)
-	if d.ordered {
-		line, ok := d.orderItems(items)
-		if !ok {
-			if d.b.Stopped() {
-				return spec.Finding[Out]{Why: spec.OutOfTime}
-			}
-			return spec.Finding[Out]{Why: "no order of the values was found"} // cannot happen
+	needed := d.neededDequeues()
+	for k, i := range d.stuck {
+		if v := &d.values[i]; k < needed { // it must leave before the values that are never dequeued
+			v.deq, v.out1 = d.crashed[k], spec.Never-1
+			f.Assumed[v.deq] = Out{V: d.Ops[v.enq].In.V}
+		} else {
+			v.out0 = spec.Never
 		}
-		f.Order = mergeItems(items, line, len(d.ops))
-	} else {
-		f.Order = d.orderBag(items)
 	}
+	if !d.ordered {
+		f.Order = d.orderBag()
+		return f
+	}
+	for n, e := range d.empties { // like a value that was enqueued and dequeued at one moment
+		t := d.at[n]
+		d.values = append(d.values, value{enq: e, deq: e, in0: t, in1: t, out0: t, out1: t})
+	}
+	line := d.orderValues()
+	switch {
+	case d.b.Stopped():
+		return spec.Finding[Out]{Why: spec.OutOfTime}
+	case len(line) < len(d.values):
+		return spec.Finding[Out]{Why: "no order of the values was found"} // cannot happen
+	}
+	f.Order = mergeOps(d.values, line, len(d.Ops))
 	return f
 }
 
-func (d *decider) items(f *spec.Finding[Out]) []item {
-	needed := d.neededDequeues()
-	takers := make(map[int32]int32, needed)
-	for k, i := range d.stuck[:needed] {
-		takers[i] = d.crashedTaker(k)
-		f.Assumed[d.crashedTaker(k)] = Out{V: d.ops[d.values[i].enq].In.V}
-	}
-	items := make([]item, 0, len(d.values)+len(d.empties))
-	for i := range d.values {
-		v := &d.values[i]
-		it := item{enq: v.enq, deq: v.deq, in0: v.in0, in1: v.in1, out0: v.out0, out1: v.out1}
-		if v.isStuck() {
-			it.out0 = spec.Never
-			if taker, ok := takers[int32(i)]; ok {
-				// This value must leave the queue before the values that are
-				// never dequeued.
-				it.deq, it.out0, it.out1 = taker, v.out0, spec.Never-1
-			}
-		}
-		items = append(items, it)
-	}
-	for n, e := range d.empties {
-		t := d.at[n]
-		items = append(items, item{enq: e, deq: e, in0: t, in1: t, out0: t, out1: t})
-	}
-	return items
-}
-
-// orderItems puts the items into an order that agrees with real time, for their
-// enqueues and for their dequeues. In each step, it takes an item that can come
-// before all other remaining items.
+// orderValues puts the values into an order that agrees with real time, for their
+// enqueues and for their dequeues. In each step, it takes a value that can come
+// before all other remaining values.
 //
-// Such an item always exists. If there were no such item, the real-time order
+// Such a value always exists. If there were no such value, the real-time order
 // of the enqueues and dequeues would form a cycle. But each enqueue and each
 // dequeue is an interval in time. So a cycle is possible only if two of the
-// items already contradict each other. Decide would have found such a
+// values already contradict each other. Decide would have found such a
 // contradiction.
-func (d *decider) orderItems(items []item) ([]int32, bool) {
-	sorted := func(key func(*item) int64) []int32 {
-		keys := make([]int64, len(items))
-		for i := range items {
-			keys[i] = key(&items[i])
-		}
-		return ranks.Ascending(keys)
-	}
-	in0, in1 := sorted(func(x *item) int64 { return x.in0 }), sorted(func(x *item) int64 { return x.in1 })
-	out0, out1 := sorted(func(x *item) int64 { return x.out0 }), sorted(func(x *item) int64 { return x.out1 })
-	free := make([]uint8, len(items)) // by item: 1 if its enqueue or its dequeue need not wait for a remaining item, 2 if neither must wait, 3 if the item was taken
+func (d *decider) orderValues() []int32 {
+	values := d.values
+	in0, in1 := d.valuesBy(func(v *value) int64 { return v.in0 }), d.valuesBy(func(v *value) int64 { return v.in1 })
+	out0, out1 := d.valuesBy(func(v *value) int64 { return v.out0 }), d.valuesBy(func(v *value) int64 { return v.out1 })
+	free := make([]uint8, len(values)) // by value: 1 if its enqueue or its dequeue need not wait for a remaining value, 2 if neither must wait, 3 if the value was taken
 	var ready []int32
 	release := func(i int32) {
 		if free[i]++; free[i] == 2 {
 			ready = append(ready, i)
 		}
 	}
-	line := make([]int32, 0, len(items))
-	for a, b, p, q := 0, 0, 0, 0; len(line) < len(items); {
+	line := make([]int32, 0, len(values))
+	for a, b, p, q := 0, 0, 0, 0; len(line) < len(values); {
 		for free[in1[a]] == 3 {
 			a++
 		}
-		for ; p < len(in0) && items[in0[p]].in0 <= items[in1[a]].in1; p++ {
+		for ; p < len(in0) && values[in0[p]].in0 <= values[in1[a]].in1; p++ {
 			release(in0[p])
 		}
 		for free[out1[b]] == 3 {
 			b++
 		}
-		for ; q < len(out0) && items[out0[q]].out0 <= items[out1[b]].out1; q++ {
+		for ; q < len(out0) && values[out0[q]].out0 <= values[out1[b]].out1; q++ {
 			release(out0[q])
 		}
-		if len(ready) == 0 || len(line)&4095 == 0 && d.b.Stopped() {
-			return nil, false
+		if len(ready) == 0 || d.b.Stopped() {
+			break
 		}
 		i := ready[len(ready)-1]
 		ready, free[i] = ready[:len(ready)-1], 3
 		line = append(line, i)
 	}
-	return line, true
+	return line
 }
 
-// mergeItems returns the enqueues and the dequeues of the items, merged by
-// time. `line` gives the order of the items. If a dequeue found the queue
-// empty, it comes after the dequeues of all earlier items.
-func mergeItems(items []item, line []int32, n int) []int32 {
+// mergeOps returns the enqueues and the dequeues of the values, merged by
+// time. `line` gives the order of the values. If a dequeue found the queue
+// empty, it comes after the dequeues of all earlier values.
+func mergeOps(values []value, line []int32, n int) []int32 {
 	order := make([]int32, 0, n)
 	came := make([]int64, len(line))
-	in, out := int64(-1<<63), int64(-1<<63)
+	in, out := int64(math.MinInt64), int64(math.MinInt64)
 	for i, j := 0, 0; j < len(line); {
 		if i < len(line) {
-			it := &items[line[i]]
+			it := &values[line[i]]
 			if it.enq == it.deq && i == j {
 				in = max(in, out, it.in0)
 				out = in
@@ -134,7 +101,7 @@ func mergeItems(items []item, line []int32, n int) []int32 {
 				i, j = i+1, j+1
 				continue
 			}
-			if it.enq != it.deq && (i == j || max(in, it.in0) <= max(out, items[line[j]].out0, came[j])) {
+			if it.enq != it.deq && (i == j || max(in, it.in0) <= max(out, values[line[j]].out0, came[j])) {
 				in = max(in, it.in0)
 				came[i] = in
 				order = append(order, it.enq)
@@ -142,7 +109,7 @@ func mergeItems(items []item, line []int32, n int) []int32 {
 				continue
 			}
 		}
-		it := &items[line[j]]
+		it := &values[line[j]]
 		if it.deq >= 0 {
 			out = max(out, it.out0, came[j])
 			order = append(order, it.deq)
@@ -155,43 +122,26 @@ func mergeItems(items []item, line []int32, n int) []int32 {
 // orderBag returns the operations of a bag in a legal order. When a dequeue
 // found the bag empty, no value was in the bag. So the enqueue of a value comes
 // after the last such moment before the dequeue of the value.
-func (d *decider) orderBag(items []item) []int32 {
-	moments := slices.Clone(d.at)
-	slices.Sort(moments)
-	var ops []int32
-	var times, ranked []int64
-	add := func(o int32, t int64, gap, kind int) {
-		ops, times, ranked = append(ops, o), append(times, t), append(ranked, int64(gap)*4+int64(kind))
+func (d *decider) orderBag() []int32 {
+	// Operations can take effect at the same time as such a dequeue. Then their
+	// turns decide, which count the dequeues that come before them.
+	times, turns := make([]int64, len(d.Ops)), make([]int64, len(d.Ops))
+	var order []int32
+	add := func(i int32, at int64, turn int) {
+		order, times[i], turns[i] = append(order, i), at, int64(turn)
 	}
-	// The dequeues that found the bag empty are numbered by time. Some
-	// operations take effect at the same time as such a dequeue. The number of
-	// the dequeue then decides which of these operations come before the
-	// dequeue.
-	empties := slices.Clone(items[len(d.values):])
-	slices.SortFunc(empties, func(a, b item) int { return cmp.Compare(a.in0, b.in0) })
-	for g, it := range empties {
-		add(it.enq, it.in0, g, 2)
+	for n, e := range d.empties {
+		add(e, d.at[n], 3*n+2)
 	}
-	for i := range items[:len(d.values)] {
-		it := &items[i]
-		gap := sort.Search(len(moments), func(k int) bool { return moments[k] >= it.out0 })
-		came := it.in0
-		if gap > 0 {
-			came = max(came, moments[gap-1])
+	for _, v := range d.values {
+		n, _ := slices.BinarySearch(d.at, v.out0)
+		if n > 0 {
+			v.in0 = max(v.in0, d.at[n-1])
 		}
-		add(it.enq, came, gap, 0)
-		if it.deq >= 0 {
-			add(it.deq, it.out0, gap, 1)
+		if add(v.enq, v.in0, 3*n); v.deq >= 0 {
+			add(v.deq, v.out0, 3*n+1)
 		}
 	}
-	first := ranks.Ascending(ranked)
-	sorted := make([]int64, len(times))
-	for k, i := range first {
-		sorted[k] = times[i]
-	}
-	order := ranks.Ascending(sorted)
-	for k, i := range order {
-		order[k] = ops[first[i]]
-	}
-	return order
+	order = ranks.Sorted(order, func(i int32) int64 { return turns[i] })
+	return ranks.Sorted(order, func(i int32) int64 { return times[i] })
 }

@@ -1,9 +1,7 @@
 package queue
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"sort"
 	"strings"
 
@@ -15,155 +13,91 @@ import (
 // only counted.
 const maxPairs = 4
 
-type kind uint8
-
-const (
-	fromNowhere kind = iota // a: dequeue
-	twice                   // a: enqueue, b and c: dequeues
-	tooEarly                // a: enqueue, b: dequeue
-	overtook                // value b overtook value a
-	lost                    // value b overtook value a, which no dequeue returned
-	notEmpty                // a: dequeue that found nothing
-)
-
-// flaw is a contradiction that was found, but has no explanation yet.
-type flaw struct {
-	at      int64
-	kind    kind
-	a, b, c int32
-	pairs   []int32 // only for lost: the earlier values that the crashed dequeues took, in order
+// findNeverEnqueued reports each dequeue that returned a value before any enqueue
+// of this value had begun. Values may be enqueued several times.
+func (d *decider) findNeverEnqueued() {
+	first := map[int32]int64{} // by value: the first call of an enqueue
+	for _, o := range d.Ops {
+		if call, known := first[o.In.V]; !o.In.Deq && (!known || o.Call < call) {
+			first[o.In.V] = o.Call
+		}
+	}
+	for _, i := range spec.Where(d.Ops, tookValue) {
+		o := &d.Ops[i]
+		if call, known := first[o.Out.V]; !known {
+			d.reportUnknown(i)
+		} else if call > o.Return {
+			d.Refute(fmt.Sprintf("{%d} returned {=%d}, which nobody had begun to enqueue by then", i, o.Out.V), i)
+		}
+	}
 }
 
-func (d *decider) addFlaw(f flaw) { d.flaws = append(d.flaws, f) }
-
-func (d *decider) conflicts() []spec.Conflict {
-	slices.SortStableFunc(d.flaws, func(a, b flaw) int { return cmp.Compare(a.at, b.at) })
-	var longest []int32
-	var out []spec.Conflict
-	told := map[int32]bool{} // lost values already reported for an empty dequeue
-	for _, f := range d.flaws {
-		if len(out) == spec.MaxConflicts {
-			break
-		}
-		var c spec.Conflict
-		switch f.kind {
-		case notEmpty:
-			if longest == nil {
-				longest = d.longestStaying()
-			}
-			chain := d.coveringChain(f.a, longest)
-			if first := chain[0]; len(chain) == 1 && d.values[first].isStuck() {
-				if told[first] {
-					continue
-				}
-				told[first] = true
-			}
-			c = d.describeNotEmpty(f.a, chain)
-		case overtook, lost:
-			c = d.describeOrder(f)
-		default:
-			c = d.describeValue(f)
-		}
-		out = append(out, spec.NewConflict(d.ops, c.Explanation, c.Ops...))
-	}
-	spec.SortConflicts(out)
-	return out
+func (d *decider) reportUnknown(deq int32) {
+	d.Refute(fmt.Sprintf("{%d} returned {=%d}, which nobody ever enqueued", deq, d.Ops[deq].Out.V), deq)
 }
 
-// neverEnqueued builds a conflict for each dequeue that returned a value before
-// the enqueue of this value had begun. Values may be enqueued several times.
-func (d *decider) neverEnqueued() (out []spec.Conflict) {
-	enqueues := map[int32][]int32{}
-	for i := range d.ops {
-		if in := d.ops[i].In; !in.Deq {
-			enqueues[in.V] = append(enqueues[in.V], int32(i))
-		}
-	}
-	for i := range d.ops {
-		o := &d.ops[i]
-		if !o.In.Deq || o.Crashed || o.Out.Empty {
-			continue
-		}
-		of := enqueues[o.Out.V]
-		if slices.ContainsFunc(of, func(e int32) bool { return d.ops[e].Call <= o.Return }) {
-			continue
-		}
-		c := d.describeValue(flaw{kind: fromNowhere, a: int32(i)})
-		if len(of) > 0 {
-			c.Explanation = fmt.Sprintf("{%d} returned {=%d}, which nobody had begun to enqueue by then", i, o.Out.V)
-		}
-		out = append(out, spec.NewConflict(d.ops, c.Explanation, c.Ops...))
-	}
-	spec.SortConflicts(out)
-	return out[:min(len(out), spec.MaxConflicts)]
+// describeOvertaker says that b was taken, although a came before it.
+func (d *decider) describeOvertaker(a, b *value) string {
+	x, y := d.Ops[a.enq].In.V, d.Ops[b.enq].In.V
+	return fmt.Sprintf("{%d} had returned {%d<%d} before {%d} began, so {=%d} was before {=%d} in the queue; yet {%d} took {=%d}", a.enq, a.enq, b.enq, b.enq, x, y, b.deq, y)
 }
 
-func (d *decider) describeValue(f flaw) spec.Conflict {
-	switch f.kind {
-	case fromNowhere:
-		return spec.Conflict{Ops: []int32{f.a}, Explanation: fmt.Sprintf("{%d} returned {=%d}, which nobody ever enqueued", f.a, d.ops[f.a].Out.V)}
-	case twice:
-		return spec.Conflict{Ops: []int32{f.a, f.b, f.c},
-			Explanation: fmt.Sprintf("both {%d} and {%d} returned {=%d}, which only {%d} enqueued, once", f.b, f.c, d.ops[f.c].Out.V, f.a)}
-	}
-	return spec.Conflict{Ops: []int32{f.a, f.b},
-		Explanation: fmt.Sprintf("{%d} returned {=%d}, and did so {%d<%d} before {%d} began to enqueue it", f.b, d.ops[f.b].Out.V, f.b, f.a, f.a)}
+func (d *decider) reportOvertaken(a, b *value) {
+	say := fmt.Sprintf("%s and returned {%d<%d} before {%d}, which took {=%d}, began", d.describeOvertaker(a, b), b.deq, a.deq, a.deq, d.Ops[a.enq].In.V)
+	d.Refute(say, a.enq, b.enq, a.deq, b.deq)
 }
 
-func (d *decider) describeOrder(f flaw) spec.Conflict {
-	a, b := &d.values[f.a], &d.values[f.b]
-	x, y := d.ops[a.enq].In.V, d.ops[b.enq].In.V
-	came := fmt.Sprintf("{%d} had returned {%d<%d} before {%d} began, so {=%d} was before {=%d} in the queue", a.enq, a.enq, b.enq, b.enq, x, y)
-	if f.kind == overtook {
-		return spec.Conflict{Ops: []int32{a.enq, b.enq, a.deq, b.deq},
-			Explanation: fmt.Sprintf("%s; yet {%d} took {=%d} and returned {%d<%d} before {%d}, which took {=%d}, began", came, b.deq, y, b.deq, a.deq, a.deq, x)}
+// reportLost reports that b overtook a, which no dequeue returned. `matched` lists
+// the earlier values that the crashed dequeues took.
+func (d *decider) reportLost(a, b *value, matched []int32) {
+	if len(d.Conflicts) == spec.MaxConflicts && d.Conflicts[spec.MaxConflicts-1].At <= b.out1 {
+		return // all values may be lost
 	}
-	c := spec.Conflict{Ops: []int32{a.enq, b.enq, b.deq}}
-	c.Explanation = fmt.Sprintf("%s; yet {%d} took {=%d}, and nothing had taken {=%d} by then", came, b.deq, y, x)
-	if n := len(f.pairs); n > 0 {
-		for k := max(0, n-maxPairs); k < n; k++ {
-			c.Ops = append(c.Ops, d.values[f.pairs[k]].enq, d.crashed[k])
-		}
-		c.Explanation += fmt.Sprintf(" (%d dequeues without an answer had begun, but as many other values that nobody returned had to leave first)", n)
+	say := fmt.Sprintf("%s, and nothing had taken {=%d} by then", d.describeOvertaker(a, b), d.Ops[a.enq].In.V)
+	if len(matched) > 0 {
+		say += fmt.Sprintf(" (%d dequeues without an answer had begun, but as many other values that nobody returned had to leave first)", len(matched))
 	}
-	return c
+	d.RefuteShown(max(a.in1, b.out1), say, append(d.lastPairs(matched), a.enq, b.enq, b.deq)...)
 }
 
-func (d *decider) describeNotEmpty(e int32, chain []int32) spec.Conflict {
-	c := spec.Conflict{Ops: []int32{e}}
-	most := -1
+// lastPairs returns the last few enqueues of some stuck values, and the crashed
+// dequeues that took them.
+func (d *decider) lastPairs(stuck []int32) (among []int32) {
+	for k := max(0, len(stuck)-maxPairs); k < min(len(stuck), len(d.crashed)); k++ {
+		among = append(among, d.values[stuck[k]].enq, d.crashed[k])
+	}
+	return among
+}
+
+// reportNotEmpty reports that dequeue e found the queue empty, see coveringChain.
+func (d *decider) reportNotEmpty(e int32, chain []int32) {
+	among := []int32{e}
+	most := 0 // how many stuck values come before those of the chain
 	var names []string
 	for _, i := range chain {
 		v := &d.values[i]
-		c.Ops = append(c.Ops, v.enq)
-		names = append(names, fmt.Sprintf("{=%d}", d.ops[v.enq].In.V))
+		among, names = append(among, v.enq, v.deq), append(names, fmt.Sprintf("{=%d}", d.Ops[v.enq].In.V))
 		if v.isStuck() {
-			most = max(most, d.stuckRank(i))
-			if t := d.crashedTaker(d.stuckRank(i)); t >= 0 && d.ops[t].Call <= d.ops[e].Return {
-				c.Ops = append(c.Ops, t)
+			k := d.stuckRank(i)
+			if most = max(most, k); k < len(d.crashed) && d.Ops[d.crashed[k]].Call <= d.Ops[e].Return {
+				among = append(among, d.crashed[k])
 			}
-		} else {
-			c.Ops = append(c.Ops, v.deq)
 		}
 	}
-	for k := max(0, most-maxPairs); k < min(most, len(d.crashed)); k++ {
-		c.Ops = append(c.Ops, d.values[d.stuck[k]].enq, d.crashed[k])
-	}
 	v := &d.values[chain[0]]
+	yet := fmt.Sprintf("{%d} had returned {%d<%d} before it began, and ", v.enq, v.enq, e)
 	switch {
 	case len(chain) > 1:
-		c.Explanation = fmt.Sprintf("{%d} found the queue empty, yet it always contained one of %s: each was enqueued before the dequeue of the one before it began",
-			e, strings.Join(names, ", "))
+		yet = fmt.Sprintf("it always contained one of %s: each was enqueued before the dequeue of the one before it began", strings.Join(names, ", "))
 	case v.isStuck():
-		c.Explanation = fmt.Sprintf("{%d} found the queue empty, yet {%d} had returned {%d<%d} before it began, and nothing had taken %s by then", e, v.enq, v.enq, e, names[0])
+		yet += fmt.Sprintf("nothing had taken %s by then", names[0])
 	default:
-		c.Explanation = fmt.Sprintf("{%d} found the queue empty, yet {%d} had returned {%d<%d} before it began, and {%d}, which took %s, began {%d<%d} after it had returned",
-			e, v.enq, v.enq, e, v.deq, names[0], e, v.deq)
+		yet += fmt.Sprintf("{%d}, which took %s, began {%d<%d} after it had returned", v.deq, names[0], e, v.deq)
 	}
 	if most > 0 {
-		c.Explanation += fmt.Sprintf(" (%d earlier values that nobody returned account for the first %d dequeues without an answer)", most, min(most, len(d.crashed)))
+		yet += fmt.Sprintf(" (%d earlier values that nobody returned account for the first %d dequeues without an answer)", most, min(most, len(d.crashed)))
 	}
-	return c
+	d.RefuteShown(d.Ops[e].Return, fmt.Sprintf("{%d} found the queue empty, yet %s", e, yet), append(among, d.lastPairs(d.stuck[:most])...)...)
 }
 
 // stuckRank returns the position of value i in d.stuck.

@@ -1,60 +1,43 @@
 package queue
 
 import (
+	"math"
 	"slices"
 	"sort"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 )
 
-// The type `cover` stores the times at which the queue was certainly not empty.
-// A value was certainly in the queue between its times in1 and out0. If one of
-// these intervals ends when the next one begins, the queue may have been empty
-// at that moment.
-type cover struct {
-	from, to []int64 // intervals that do not overlap, ascending
-}
-
-func (d *decider) newCover() cover {
-	var c cover
-	for _, i := range d.byIn1 {
-		v := &d.values[i]
-		last := len(c.to) - 1
-		switch {
-		case v.in1 >= v.out0:
-		case last >= 0 && v.in1 < c.to[last]:
-			c.to[last] = max(c.to[last], v.out0)
-		default:
-			c.from, c.to = append(c.from, v.in1), append(c.to, v.out0)
+// placeEmpty finds, for each dequeue that found the queue empty, the first moment at
+// which the queue can have been empty. A value was certainly in the queue between its
+// times in1 and out0. If one of these intervals ends when the next one begins, the
+// queue may have been empty at that moment.
+func (d *decider) placeEmpty() {
+	var wrong []int32
+	at, values := int64(math.MinInt64), d.byIn1
+	for _, e := range d.empties { // sorted by call time
+		for at = max(at, d.Ops[e].Call); len(values) > 0 && d.values[values[0]].in1 < at; values = values[1:] {
+			at = max(at, d.values[values[0]].out0)
+		}
+		if d.at = append(d.at, at); at > d.Ops[e].Return {
+			wrong = append(wrong, e)
 		}
 	}
-	return c
-}
-
-// placeEmpty finds, for each dequeue that found the queue empty, the first
-// moment at which the queue can have been empty. If there is no such moment, it
-// records a flaw.
-func (d *decider) placeEmpty() {
-	if len(d.empties) == 0 {
+	if wrong == nil {
 		return
 	}
-	d.covers = d.newCover()
-	c, k := d.covers, 0
-	d.at = make([]int64, len(d.empties))
-	for n, e := range d.empties { // sorted by call time
-		if n&4095 == 0 && d.b.Stopped() {
+	longest, told, reported := d.longestStaying(), map[int32]bool{}, 0
+	for _, e := range spec.ByReturn(d.Ops, wrong) {
+		chain := d.coveringChain(e, longest)
+		if len(chain) == 1 && d.values[chain[0]].isStuck() { // one conflict for each lost value is enough
+			if told[chain[0]] {
+				continue
+			}
+			told[chain[0]] = true
+		}
+		d.reportNotEmpty(e, chain)
+		if reported++; reported == spec.MaxConflicts {
 			return
-		}
-		o := &d.ops[e]
-		for k < len(c.to) && c.to[k] <= o.Call {
-			k++
-		}
-		d.at[n] = o.Call
-		if k < len(c.to) && c.from[k] < o.Call {
-			d.at[n] = c.to[k]
-		}
-		if d.at[n] > o.Return {
-			d.addFlaw(flaw{at: o.Return, kind: notEmpty, a: e})
 		}
 	}
 }
@@ -66,11 +49,11 @@ func (d *decider) placeEmpty() {
 // coveringChain takes the one that stays longest.
 func (d *decider) coveringChain(e int32, longest []int32) []int32 {
 	var chain []int32
-	for at := d.ops[e].Call; ; {
+	for at := d.Ops[e].Call; ; {
 		n := sort.Search(len(d.byIn1), func(k int) bool { return d.values[d.byIn1[k]].in1 >= at })
 		i := longest[n-1]
 		chain = append(chain, i)
-		if at = d.values[i].out0; at > d.ops[e].Return {
+		if at = d.values[i].out0; at > d.Ops[e].Return {
 			return chain
 		}
 	}
@@ -88,19 +71,10 @@ func (d *decider) longestStaying() []int32 {
 	return out
 }
 
-// crashedTaker returns the crashed dequeue that may have taken the k-th stuck
-// value. If there is no such dequeue, crashedTaker returns -1.
-func (d *decider) crashedTaker(k int) int32 {
-	if k < len(d.crashed) {
-		return d.crashed[k]
-	}
-	return -1
-}
-
 // neededDequeues returns how many stuck values must have been dequeued if the
 // history is legal. These are the first values in d.stuck.
 func (d *decider) neededDequeues() int {
-	last := int64(-1 << 63)
+	last := int64(math.MinInt64)
 	for _, t := range d.at {
 		last = max(last, t)
 	}

@@ -1,8 +1,7 @@
 package queue
 
 import (
-	"cmp"
-	"math"
+	"fmt"
 	"slices"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
@@ -27,20 +26,18 @@ type value struct {
 func (v *value) isStuck() bool { return v.deq < 0 }
 
 type decider struct {
-	ops     []op
-	ordered bool
-	b       spec.Budget
-	values  []value
+	spec.Report[In, Out]
+	ordered  bool
+	b        spec.Budget
+	enqueues spec.Values
+	values   []value
 	// byIn1 lists all values, sorted by in1. `stuck` lists only the stuck
 	// values, also sorted by in1. `crashed` lists the crashed dequeues, sorted
 	// by call time. crashed[k] took stuck[k], if this value was dequeued at
 	// all.
 	byIn1, stuck, crashed []int32
 	empties               []int32 // dequeues that found the queue empty
-	at                    []int64 // when each dequeue in empties took effect
-	overtaken             []int32 // by value: the result of findOvertakers
-	covers                cover
-	flaws                 []flaw
+	at                    []int64 // when each dequeue in empties took effect, ascending
 }
 
 // Decide decides whether the history of a queue is linearizable, in O(n log n)
@@ -64,104 +61,73 @@ type decider struct {
 // enqueued first gets the dequeue that was called first. No other assignment is
 // better, because the first enqueued value also had to leave first.
 func Decide(ops []spec.Op[In, Out], ordered bool, b spec.Budget) spec.Finding[Out] {
-	d := &decider{ops: ops, ordered: ordered, b: b}
-	if b.Bytes > 0 && int64(len(ops))*bytesPerOp > b.Bytes {
+	const bytesEach = 300 // measured
+	if spec.Exceeds(b, len(ops), bytesEach) {
 		return spec.Finding[Out]{Why: spec.OutOfMemory}
 	}
-	if !d.buildValues() {
-		if conflicts := d.neverEnqueued(); len(conflicts) > 0 {
-			return spec.Finding[Out]{Outcome: spec.Illegal, Conflicts: conflicts}
+	d := newDecider(ops, ordered, b)
+	if !d.enqueues.Unique {
+		if d.findNeverEnqueued(); d.Refuted() {
+			return d.Finding()
 		}
 		return spec.Finding[Out]{Outcome: spec.Inapplicable, Why: "a value is enqueued twice"}
 	}
-	for _, pass := range []func(){d.matchCrashed, d.findOvertaken, d.placeEmpty} {
+	for _, pass := range []func(){d.buildValues, d.matchCrashed, d.findOvertaken, d.placeEmpty} {
 		if pass(); b.Stopped() {
 			return spec.Finding[Out]{Why: spec.OutOfTime}
 		}
 	}
-	if len(d.flaws) > 0 {
-		return spec.Finding[Out]{Outcome: spec.Illegal, Conflicts: d.conflicts()}
+	if d.Refuted() {
+		return d.Finding()
 	}
 	return d.buildLinearization()
 }
 
-// bytesPerOp is the measured maximum memory per operation.
-const bytesPerOp = 300
+func newDecider(ops []op, ordered bool, b spec.Budget) *decider {
+	d := &decider{ordered: ordered, b: b, enqueues: spec.NewValues(ops, func(in In) (int32, bool) { return in.V, !in.Deq })}
+	d.Ops = ops
+	d.crashed = spec.ByCall(ops, spec.Where(ops, func(o *op) bool { return o.In.Deq && o.Crashed }))
+	d.empties = spec.ByCall(ops, spec.Where(ops, func(o *op) bool { return o.In.Deq && !o.Crashed && o.Out.Empty }))
+	return d
+}
+
+func tookValue(o *op) bool { return o.In.Deq && !o.Crashed && !o.Out.Empty }
 
 // buildValues fills in d.values. If a value is illegal by itself, buildValues
-// records a flaw and leaves the value out, because it would cause wrong
-// conflicts later. The result is false if a value was enqueued twice.
-func (d *decider) buildValues() (unique bool) {
-	slots, values, unique := indexEnqueues(d.ops)
-	if !unique {
-		return false
-	}
-	for i := range d.ops {
-		o := &d.ops[i]
-		switch {
-		case !o.In.Deq:
-		case o.Crashed:
-			d.crashed = append(d.crashed, int32(i))
-		case o.Out.Empty:
-			d.empties = append(d.empties, int32(i))
+// reports it and leaves it out, because it would cause wrong conflicts later.
+func (d *decider) buildValues() {
+	deq := slices.Repeat([]int32{-1}, d.enqueues.Len())
+	for _, i := range spec.Where(d.Ops, tookValue) {
+		v := d.Ops[i].Out.V
+		switch slot := d.enqueues.Lookup(v); {
+		case slot < 0:
+			d.reportUnknown(i)
+		case deq[slot] >= 0:
+			enq := d.enqueues.By[slot]
+			d.Refute(fmt.Sprintf("both {%d} and {%d} returned {=%d}, which only {%d} enqueued, once", deq[slot], i, v, enq), enq, deq[slot], i)
 		default:
-			d.addDequeue(int32(i), values, slots.Lookup(o.Out.V))
+			deq[slot] = i
 		}
 	}
-	d.values = make([]value, 0, len(values))
-	for _, v := range values {
-		if d.setIntervals(&v) {
+	d.values = make([]value, 0, len(deq)+len(d.empties))
+	for slot, enq := range d.enqueues.By {
+		if v := (value{enq: enq, deq: deq[slot]}); d.setIntervals(&v) {
 			d.values = append(d.values, v)
 		}
-	}
-	byCall := func(a, b int32) int { return cmp.Compare(d.ops[a].Call, d.ops[b].Call) }
-	slices.SortFunc(d.crashed, byCall)
-	slices.SortFunc(d.empties, byCall)
-	return true
-}
-
-func indexEnqueues(ops []op) (slots *ranks.Slots, values []value, unique bool) {
-	low, high, n := int32(math.MaxInt32), int32(math.MinInt32), 0
-	for i := range ops {
-		if in := ops[i].In; !in.Deq {
-			low, high, n = min(low, in.V), max(high, in.V), n+1
-		}
-	}
-	slots, values = ranks.NewSlots(low, high, n), make([]value, 0, n)
-	for i := range ops {
-		if ops[i].In.Deq {
-			continue
-		}
-		if _, added := slots.Add(ops[i].In.V); !added {
-			return nil, nil, false
-		}
-		values = append(values, value{enq: int32(i), deq: -1})
-	}
-	return slots, values, true
-}
-
-func (d *decider) addDequeue(i int32, values []value, slot int32) {
-	switch {
-	case slot < 0:
-		d.addFlaw(flaw{at: d.ops[i].Return, kind: fromNowhere, a: i})
-	case values[slot].deq >= 0:
-		d.addFlaw(flaw{at: d.ops[i].Return, kind: twice, a: values[slot].enq, b: values[slot].deq, c: i})
-	default:
-		values[slot].deq = i
 	}
 }
 
 // setIntervals fills in the intervals of a value. It returns false if
 // buildValues must leave the value out.
 func (d *decider) setIntervals(v *value) bool {
-	enq := &d.ops[v.enq]
+	enq := &d.Ops[v.enq]
 	v.in0, v.in1, v.out0, v.out1 = enq.Call, enq.Return, spec.Never, spec.Never
 	if v.deq < 0 {
 		return !enq.Crashed // a crashed enqueue need not have happened
 	}
-	deq := &d.ops[v.deq]
+	deq := &d.Ops[v.deq]
 	if deq.Return < enq.Call {
-		d.addFlaw(flaw{at: enq.Call, kind: tooEarly, a: v.enq, b: v.deq})
+		d.RefuteShown(enq.Call, fmt.Sprintf("{%d} returned {=%d}, and did so {%d<%d} before {%d} began to enqueue it", v.deq, deq.Out.V, v.deq, v.enq, v.enq), v.enq, v.deq)
 		return false
 	}
 	v.in1 = min(v.in1, deq.Return)
@@ -169,69 +135,63 @@ func (d *decider) setIntervals(v *value) bool {
 	return true
 }
 
+func (d *decider) valuesBy(key func(*value) int64) []int32 {
+	return ranks.Sorted(ranks.Upto(len(d.values)), func(i int32) int64 { return key(&d.values[i]) })
+}
+
 // matchCrashed assigns the crashed dequeues to the stuck values, see Decide.
 func (d *decider) matchCrashed() {
-	keys := make([]int64, len(d.values))
-	for i := range d.values {
-		keys[i] = d.values[i].in1
-	}
-	d.byIn1 = ranks.Ascending(keys)
+	d.byIn1 = d.valuesBy(func(v *value) int64 { return v.in1 })
 	for _, i := range d.byIn1 {
 		v := &d.values[i]
 		if !v.isStuck() {
 			continue
 		}
 		if k := len(d.stuck); k < len(d.crashed) {
-			v.out0 = max(d.ops[d.crashed[k]].Call, v.in0)
+			v.out0 = max(d.Ops[d.crashed[k]].Call, v.in0)
 		}
 		d.stuck = append(d.stuck, i)
 	}
 }
 
-// findOvertaken records the values that were overtaken, see Decide.
+// findOvertaken reports the values that were overtaken, see Decide. A value that
+// overtook several others is the likely cause, so it is reported only once.
 func (d *decider) findOvertaken() {
 	if !d.ordered {
 		return
 	}
-	d.overtaken = d.findOvertakers()
-	used, matched := 0, []int32(nil)
-	for n, i := range d.byIn1 {
-		if n&4095 == 0 && d.b.Stopped() {
-			return
-		}
-		v, by := &d.values[i], d.overtaken[i]
-		if by < 0 {
-			continue
-		}
-		deadline := d.values[by].out1
-		if !v.isStuck() {
-			if deadline < v.out0 {
-				d.addFlaw(flaw{at: v.out1, kind: overtook, a: i, b: by})
+	overtakers := d.findOvertakers()
+	var overtaken, matched []int32
+	for _, i := range d.byIn1 {
+		switch v, by := &d.values[i], overtakers[i]; {
+		case by < 0:
+		case !v.isStuck():
+			if d.values[by].out1 < v.out0 {
+				overtaken = append(overtaken, i)
 			}
-			continue
-		}
-		// This loop assigns the crashed dequeues again, but only to overtaken
+		// This case assigns the crashed dequeues again, but only to overtaken
 		// values. With the old assignment, a single lost value would make every
 		// later value look lost, too.
-		if used < len(d.crashed) && d.ops[d.crashed[used]].Call <= deadline {
+		case len(matched) < len(d.crashed) && d.Ops[d.crashed[len(matched)]].Call <= d.values[by].out1:
 			matched = append(matched, i)
-			used++
-			continue
+		default:
+			d.reportLost(v, &d.values[by], matched)
 		}
-		d.addFlaw(flaw{at: max(v.in1, deadline), kind: lost, a: i, b: by, pairs: matched})
 	}
-	d.blameOvertakers()
+	told := map[int32]bool{}
+	for _, i := range ranks.Sorted(overtaken, func(i int32) int64 { return d.values[i].out1 }) {
+		if by := overtakers[i]; !told[by] && len(told) < spec.MaxConflicts {
+			told[by] = true
+			d.reportOvertaken(&d.values[i], &d.values[by])
+		}
+	}
 }
 
 // findOvertakers returns a value for each value v: of all values that were
 // enqueued after v, the one that was dequeued first. If there is none, the
 // entry is -1.
 func (d *decider) findOvertakers() []int32 {
-	keys := make([]int64, len(d.values))
-	for i := range d.values {
-		keys[i] = d.values[i].in0
-	}
-	later, by, best := ranks.Ascending(keys), make([]int32, len(d.values)), int32(-1)
+	later, by, best := d.valuesBy(func(v *value) int64 { return v.in0 }), make([]int32, len(d.values)), int32(-1)
 	at := len(later)
 	for _, i := range slices.Backward(d.byIn1) {
 		for ; at > 0 && d.values[later[at-1]].in0 > d.values[i].in1; at-- {
@@ -243,34 +203,4 @@ func (d *decider) findOvertakers() []int32 {
 		by[i] = best
 	}
 	return by
-}
-
-// blameOvertakers keeps only one flaw for each value that overtook others, if
-// one of them overtook several. Such a value is the likely cause of all its
-// flaws.
-func (d *decider) blameOvertakers() {
-	first := map[int32]int64{}
-	overtaken := 0
-	for _, f := range d.flaws {
-		if f.kind == overtook {
-			overtaken++
-			if at, ok := first[f.b]; !ok || f.at < at {
-				first[f.b] = f.at
-			}
-		}
-	}
-	if len(first) == overtaken {
-		return
-	}
-	d.flaws = slices.DeleteFunc(d.flaws, func(f flaw) bool {
-		if f.kind != overtook {
-			return false
-		}
-		at, ok := first[f.b]
-		if ok && at == f.at {
-			delete(first, f.b)
-			return false
-		}
-		return true
-	})
 }

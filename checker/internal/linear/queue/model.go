@@ -28,12 +28,10 @@ type Out struct {
 // first. For a bag, the values are sorted.
 func Model(ordered bool) spec.Model[[]int32, In, Out] {
 	m := spec.Model[[]int32, In, Out]{
-		Name: "queue",
-		Pure: func(in In, out Out) bool { return in.Deq && out.Empty },
-		Equal: func(a, b []int32) bool {
-			return slices.Equal(a, b)
-		},
-		Hash:   hashValues,
+		Name:   "queue",
+		Pure:   func(in In, out Out) bool { return in.Deq && out.Empty },
+		Equal:  slices.Equal[[]int32],
+		Hash:   spec.HashAll,
 		Step:   transition,
 		Outs:   oldest,
 		Object: func() func(In, Out) bool { return new(queue).apply },
@@ -43,14 +41,6 @@ func Model(ordered bool) spec.Model[[]int32, In, Out] {
 		m.Object = func() func(In, Out) bool { return bag{}.apply }
 	}
 	return m
-}
-
-func hashValues(s []int32) uint64 {
-	h := uint64(len(s))
-	for _, v := range s {
-		h = (h ^ uint64(uint32(v))) * 0x9e3779b97f4a7c15
-	}
-	return h
 }
 
 func transition(s []int32, in In, out Out) ([]int32, bool) {
@@ -105,27 +95,19 @@ func anyValue(s []int32, in In) []Out {
 }
 
 // queue is a second implementation of an ordered queue, which spec.Verify uses.
-// head is the index of the oldest value.
-type queue struct {
-	values []int32
-	head   int
-}
+type queue struct{ values []int32 }
 
 func (q *queue) apply(in In, out Out) bool {
 	switch {
 	case !in.Deq:
 		q.values = append(q.values, in.V)
 		return true
-	case out.Empty:
-		return q.head == len(q.values)
-	case q.head == len(q.values) || q.values[q.head] != out.V:
-		return false
+	case out.Empty || len(q.values) == 0:
+		return out.Empty == (len(q.values) == 0)
 	}
-	if q.head++; q.head > 1024 && q.head > len(q.values)/2 {
-		q.values = append(q.values[:0], q.values[q.head:]...)
-		q.head = 0
-	}
-	return true
+	first := q.values[0]
+	q.values = q.values[1:]
+	return first == out.V
 }
 
 // bag is a second implementation of a bag, which spec.Verify uses. The map says

@@ -5,6 +5,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/judge"
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
+	"github.com/capstan-dev/capstan/checker/internal/ranks"
 	"github.com/capstan-dev/capstan/checker/internal/txn/decide"
 )
 
@@ -85,21 +86,22 @@ func (p *part) decide(t *translation, b spec.Budget, windows bool) verdict {
 // findConflicts finds the conflicts of the history in several rounds. After
 // each round, it removes the last operation of each conflict from the history.
 // The next round checks the remaining history.
-func (p *part) findConflicts(v verdict, b spec.Budget) (all []spec.Conflict) {
+func (p *part) findConflicts(v verdict, b spec.Budget) []spec.Conflict {
+	var all spec.Report[In, Out]
 	whole, brief := p.ops, b
 	if b.Steps == 0 {
 		brief.Steps = 50*int64(len(whole)) + probeSteps
 	}
 	for round := 0; ; round++ {
 		last := map[int32]bool{}
-		for _, s := range p.illegalParts(v, spec.MaxConflicts-len(all), b) {
+		for _, s := range p.illegalParts(v, spec.MaxConflicts-len(all.Conflicts), b) {
 			c := s.shrink(b).toConflict(whole)
-			all = append(all, c)
+			all.Add(c)
 			for _, i := range c.Ops {
 				last[i] = last[i] || whole[i].Return == c.At
 			}
 		}
-		if round == maxRounds || len(all) >= spec.MaxConflicts {
+		if round == maxRounds || len(all.Conflicts) >= spec.MaxConflicts {
 			break
 		}
 		p = p.withoutEffects(last, v.translation)
@@ -107,8 +109,7 @@ func (p *part) findConflicts(v verdict, b spec.Budget) (all []spec.Conflict) {
 			break
 		}
 	}
-	spec.SortConflicts(all)
-	return all
+	return all.Conflicts
 }
 
 // illegalParts returns parts without common operations that are illegal by themselves.
@@ -134,7 +135,7 @@ func (p *part) illegalParts(v verdict, most int, b spec.Budget) (parts []*part) 
 		}
 	}
 	if parts == nil {
-		return []*part{p.where(func(int) bool { return true })}
+		return []*part{p.only(ranks.Upto(len(p.ops)), nil)}
 	}
 	return parts
 }

@@ -60,7 +60,7 @@ func Model(init int32) spec.Model[int32, In, Out] {
 		Pure: func(in In, out Out) bool {
 			return in.Verb == Read || in.Verb == CAS && (!out.OK || in.A == in.B)
 		},
-		Equal: func(a, b int32) bool { return a == b },
+		Equal: spec.Same[int32],
 		Hash:  func(s int32) uint64 { return (uint64(uint32(s)) + 1) * 0x9e3779b97f4a7c15 },
 		Object: func() func(In, Out) bool {
 			r := register{held: init}

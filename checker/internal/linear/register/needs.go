@@ -1,13 +1,13 @@
 package register
 
 import (
-	"cmp"
 	"math"
-	"slices"
+	"sort"
+
+	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 )
 
-// Needs returns, for each operation, the operations that must stay in the
-// history so that this operation stays legal (see package spec).
+// Needs is explained in package spec.
 //
 // An operation that found a value needs each operation that may have set this
 // value. An opaque operation that compares with a value v shows only that the
@@ -60,15 +60,13 @@ func (n *needer) indexSetters() {
 			}
 		}
 	}
-	n.returned = slices.Clone(n.called)
-	slices.SortStableFunc(n.called, func(i, j int32) int { return cmp.Compare(n.ops[i].Call, n.ops[j].Call) })
+	n.called, n.returned = spec.ByCall(n.ops, n.called), spec.ByReturn(n.ops, n.called)
 	for k, i := range n.called {
 		n.open = append(n.open, n.ops[i].Return)
 		if k > 0 {
 			n.open[k] = max(n.open[k], n.open[k-1])
 		}
 	}
-	slices.SortStableFunc(n.returned, func(i, j int32) int { return cmp.Compare(n.ops[i].Return, n.ops[j].Return) })
 	for k, i := range n.returned {
 		if k > 0 && n.ops[n.latest[k-1]].Call >= n.ops[i].Call {
 			i = n.latest[k-1]
@@ -81,9 +79,7 @@ func (n *needer) indexSetters() {
 // there are several such setters, it returns the one that was called last.
 // `call` is the call time of this setter.
 func (n *needer) findOverwriter(i int32) (w int32, call int64) {
-	k, _ := slices.BinarySearchFunc(n.returned, n.ops[i].Call, func(j int32, call int64) int {
-		return cmp.Compare(n.ops[j].Return, call)
-	})
+	k := sort.Search(len(n.returned), func(k int) bool { return n.ops[n.returned[k]].Return >= n.ops[i].Call })
 	if k == 0 {
 		return none, math.MinInt64
 	}
@@ -133,12 +129,7 @@ func (n *needer) needsOfMismatch(i, v int32) []int32 {
 	for _, j := range n.crashed {
 		add(j)
 	}
-	k, _ := slices.BinarySearchFunc(n.called, until, func(j int32, until int64) int {
-		if n.ops[j].Call <= until {
-			return -1
-		}
-		return 1
-	})
+	k := sort.Search(len(n.called), func(k int) bool { return n.ops[n.called[k]].Call > until })
 	for k--; k >= 0 && n.open[k] >= call; k-- {
 		add(n.called[k])
 	}

@@ -61,7 +61,7 @@ func newOpaqueSearch(t *translation, order []int32, b spec.Budget) *opaqueSearch
 	s.stuck = s.findDenier(order)
 	s.Search = search.New(search.Problem[state]{
 		Ops: s.times, Init: func() []state { return []state{s.versions[0].state} }, Step: s.step, Trusted: true,
-		Equal: func(a, b state) bool { return a == b }, Hash: func(a state) uint64 { return uint64(a.version) },
+		Equal: spec.Same[state], Hash: func(a state) uint64 { return uint64(a.version) },
 		Twins: s.areTwins, Class: func(n int32) any { return [2]int32{s.moves[n].finds, s.versions[s.moves[n].sets].version} },
 		Prefer: func(n, _ int32) int64 { return s.lastCall(n) }, Budget: search.Budget(b),
 	})
@@ -258,30 +258,23 @@ func (s *opaqueSearch) run(isIllegal func() bool) spec.Finding[Out] {
 // writer come the operations that found its version, by their calls.
 func (s *opaqueSearch) order() []int32 {
 	t := s.t
-	places, calls := slices.Repeat([]int64{spec.Never}, len(t.ops)), make([]int64, len(t.ops))
-	place, count := int64(0), 0
+	places, place := make([]int64, len(t.ops)), int64(0)
+	order := make([]int32, 0, len(t.ops))
 	for n := range s.Path() {
 		if m := &s.moves[n]; m.sets > 0 {
 			place += 2
-			places[m.op], count = place-1, count+1
+			places[m.op] = place - 1
 		} else if m.opaque {
-			places[m.op], count = place, count+1
+			places[m.op] = place
 		}
 	}
 	for i, x := range t.steps {
-		if calls[i] = t.ops[i].Call; x.happened && !x.writes {
-			if places[i], count = 0, count+1; x.source != initial {
-				places[i] = places[x.source] + 1
-			}
+		if x.happened && !x.writes && x.source != initial {
+			places[i] = places[x.source] + 1
+		}
+		if places[i] > 0 || !t.ops[i].Crashed {
+			order = append(order, int32(i))
 		}
 	}
-	byCall := ranks.Ascending(calls)
-	for n, i := range byCall {
-		calls[n] = places[i]
-	}
-	order := ranks.Ascending(calls)[:count]
-	for n, at := range order {
-		order[n] = byCall[at]
-	}
-	return order
+	return ranks.Sorted(spec.ByCall(t.ops, order), func(i int32) int64 { return places[i] })
 }

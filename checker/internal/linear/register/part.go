@@ -1,7 +1,6 @@
 package register
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -26,7 +25,8 @@ func (p *part) idOf(i int32) int32 {
 
 // only returns some of the operations, sorted by call time.
 func (p *part) only(some, blind []int32) *part {
-	slices.SortFunc(some, func(i, j int32) int { return cmp.Or(cmp.Compare(p.ops[i].Call, p.ops[j].Call), cmp.Compare(i, j)) })
+	slices.Sort(some)
+	some = spec.ByCall(p.ops, some)
 	s := &part{ops: make([]Op, len(some)), ids: make([]int32, len(some)), init: p.init, values: p.values}
 	for n, i := range some {
 		if s.ops[n], s.ids[n] = p.ops[i], p.idOf(i); slices.Contains(blind, i) {
@@ -36,18 +36,8 @@ func (p *part) only(some, blind []int32) *part {
 	return s
 }
 
-func (p *part) where(keep func(i int) bool) *part {
-	var some []int32
-	for i := range p.ops {
-		if keep(i) {
-			some = append(some, int32(i))
-		}
-	}
-	return p.only(some, nil)
-}
-
 func (p *part) toConflict(whole []Op) spec.Conflict {
-	c := spec.Conflict{Ops: p.ids, Explanation: p.explain()}
+	c := spec.Conflict{Ops: p.ids, Explanation: p.explain(whole)}
 	for n, i := range p.ids {
 		if p.ops[n].In.Verb != whole[i].In.Verb {
 			c.Blind = append(c.Blind, i)
@@ -76,11 +66,8 @@ func (p *part) isIllegal(b spec.Budget) bool { return p.probe(b).Outcome == spec
 // neighbors at once, and then fewer and fewer. With an operation, it removes those
 // that need it. At last, it turns each cas into a write if that is possible.
 func (p *part) shrink(b spec.Budget) *part {
-	if len(p.ops) > maxShrink {
-		return p
-	}
 	spent := int64(0)
-	for run := max(len(p.ops)/2, 1); ; {
+	for run := max(len(p.ops)/2, 1); len(p.ops) <= maxShrink; run = max(run/2, 1) {
 		before, needs := len(p.ops), Needs(p.ops)
 		for at := 0; at < len(p.ops); {
 			if b.Stopped() || spent > shrinkSteps {
@@ -88,8 +75,7 @@ func (p *part) shrink(b spec.Budget) *part {
 			}
 			keep := slices.Repeat([]bool{true}, len(p.ops))
 			clear(keep[at:min(at+run, len(keep))])
-			spec.DropUnsupported(keep, needs)
-			rest := p.where(func(i int) bool { return keep[i] })
+			rest := p.only(spec.Supported(keep, needs), nil)
 			v := rest.probe(b)
 			if v.search != nil {
 				spent += v.search.Steps()
@@ -100,13 +86,11 @@ func (p *part) shrink(b spec.Budget) *part {
 				at += run
 			}
 		}
-		switch {
-		case run > 1:
-			run /= 2
-		case len(p.ops) == before && !p.blindCAS(b):
-			return p
+		if run == 1 && len(p.ops) == before && !p.blindCAS(b) {
+			break
 		}
 	}
+	return p
 }
 
 // blindCAS turns each cas into a write if the part stays illegal, and reports
@@ -137,7 +121,7 @@ func (p *part) illegalWindow(opaque []int32, stuck int32, widest int, b spec.Bud
 	keep[stuck] = true
 	for width := 1; !b.Stopped(); width *= 2 {
 		spec.AddNeeded(keep, needs)
-		if s := p.where(func(i int) bool { return keep[i] }); s.isIllegal(b) {
+		if s := p.only(spec.Kept(keep), nil); s.isIllegal(b) {
 			return s
 		}
 		if width > min(widest, 2*len(opaque)) {

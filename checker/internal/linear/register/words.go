@@ -3,6 +3,7 @@ package register
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -14,7 +15,7 @@ var operationNumber = regexp.MustCompile(`\d+`)
 
 // explain says why the part is illegal. The text refers to operations by their
 // positions in the whole history. It has no other numbers.
-func (p *part) explain() string {
+func (p *part) explain(whole []Op) string {
 	v := p.probe(spec.Budget{})
 	text := ""
 	for c := range v.proofs() {
@@ -22,7 +23,7 @@ func (p *part) explain() string {
 		break
 	}
 	if text == "" {
-		text = v.describeOpaque()
+		text = v.describeOpaque(whole)
 	}
 	return operationNumber.ReplaceAllStringFunc(text, func(digits string) string {
 		i, _ := strconv.Atoi(digits)
@@ -80,11 +81,7 @@ func (t *translation) describeClash(c decide.Clash) string {
 	case c.Kind == decide.Fork:
 		return fmt.Sprintf("both {%d} and {%d} found %s and replaced it; it was set once, so only one of them can have", x, y, t.describeValue(c.A.Oldest))
 	case c.Kind == decide.Circle:
-		var names []string
-		for _, txn := range c.Writers(c.A) {
-			names = append(names, fmt.Sprintf("{%d}", t.Ops[txn]))
-		}
-		return strings.Join(names, ", ") + " each replaced the value that the one before set, and the first replaced the value of the last: none of them can have been the first"
+		return listOps(spec.Pick(t.Ops, c.Writers(c.A))) + " each replaced the value that the one before set, and the first replaced the value of the last: none of them can have been the first"
 	case c.Kind == decide.Overlap:
 		return t.describeOverlap(c.A, c.B)
 	case c.Kind == decide.Enclosed:
@@ -127,33 +124,77 @@ func (t *translation) describeEnclosed(a, b decide.Stretch) string {
 		t.describePeriod(a), began, to, to, y, y, t.describeValue(b.Oldest))
 }
 
-// describeOpaque explains why no order is legal for the opaque operations.
-func (t *translation) describeOpaque() string {
-	var failed, others []string
-	last := t.opaque[len(t.opaque)-1]
-	setter := t.steps[last].source
-	for _, i := range t.opaque {
-		failed = append(failed, fmt.Sprintf("{%d}", i))
+// describeOpaque explains why no order is legal for the opaque operations of a part
+// of the whole history.
+func (t *translation) describeOpaque(whole []Op) string {
+	writers := spec.Where(t.ops, sets)
+	if len(t.opaque) > 1 {
+		return fmt.Sprintf("each of %s failed, so each needs a time between its call and its return when the register did not hold what it compares with; no order of %s gives that to all of them%s",
+			listOps(t.opaque), listOps(writers), t.describeFinds())
 	}
-	for i := range t.ops {
-		if _, ok := WrittenValue(&t.ops[i]); ok && (int32(i) != setter || len(failed) > 1) {
-			others = append(others, fmt.Sprintf("{%d}", i))
-		}
-	}
-	if len(failed) > 1 {
-		return fmt.Sprintf("each of %s failed, so each needs a time between its call and its return when the register did not hold what it compares with; no order of %s gives that to all of them",
-			strings.Join(failed, ", "), strings.Join(others, ", "))
-	}
-	held, began := "the initial value", ""
+	failed := t.opaque[0]
+	setter, began, expected := t.steps[failed].source, "", 0
 	if setter >= 0 {
-		held = fmt.Sprintf("what {%d} set", setter)
-		if t.ops[setter].Return < t.ops[last].Call {
-			began = fmt.Sprintf(", although it began {%d<%d} after {%d} had returned", setter, last, setter)
+		if expected = 1; t.ops[setter].Return < t.ops[failed].Call {
+			began = fmt.Sprintf(", although it began {%d<%d} after {%d} had returned", setter, failed, setter)
 		}
 	}
-	text := fmt.Sprintf("%s failed%s, so something else than %s must have been there at some time between its call and its return", failed[0], began, held)
-	if len(others) == 0 {
-		return text + ", and nothing else was ever written"
+	text := fmt.Sprintf("{%d} failed%s, so something else than %s must have been there at some time between its call and its return, and ", failed, began, describeSet(setter))
+	switch others := slices.DeleteFunc(writers, func(i int32) bool { return i == setter }); {
+	case len(others) > 0:
+		text += "none of " + listOps(others) + " can have come in between"
+	case len(spec.Where(whole, sets)) > expected:
+		text += "no other write can have come in between"
+	default:
+		text += "nothing else was ever written"
 	}
-	return text + ", and none of " + strings.Join(others, ", ") + " can have come in between"
+	return text + t.describeFinds()
+}
+
+// describeFinds says which values the other operations found, and when. Only this
+// rules out the orders in which the opaque operations would be legal.
+func (t *translation) describeFinds() string {
+	var finds []string
+	for i, s := range t.steps {
+		if _, opaque := RequiredValue(&t.ops[i]); opaque || s.source == none {
+			continue
+		}
+		when, o := "", &t.ops[i]
+		for _, failed := range t.opaque {
+			if f := &t.ops[failed]; f.Return < o.Call {
+				when = fmt.Sprintf(", which began {%d<%d} after {%d} had returned,", failed, i, failed)
+			} else if when == "" && o.Return < f.Call {
+				when = fmt.Sprintf(", which returned {%d<%d} before {%d} began,", i, failed, failed)
+			}
+		}
+		verb := "found"
+		if o.Crashed {
+			verb = "can only have replaced"
+		}
+		finds = append(finds, fmt.Sprintf("{%d}%s %s %s", i, when, verb, describeSet(s.source)))
+	}
+	if finds == nil {
+		return ""
+	}
+	return ", given that " + strings.Join(finds, ", and that ")
+}
+
+func sets(o *Op) bool {
+	_, ok := WrittenValue(o)
+	return ok
+}
+
+func describeSet(setter int32) string {
+	if setter < 0 {
+		return "the initial value"
+	}
+	return fmt.Sprintf("what {%d} set", setter)
+}
+
+func listOps(ids []int32) string {
+	names := make([]string, len(ids))
+	for n, i := range ids {
+		names[n] = fmt.Sprintf("{%d}", i)
+	}
+	return strings.Join(names, ", ")
 }

@@ -8,7 +8,7 @@
 // another one was called, it must also come first in the linearization. A
 // decider is a function that decides whether a history is linearizable.
 //
-// Most deciders come with a function that returns the operations that each
+// Most deciders come with a function Needs, which returns the operations that each
 // operation needs. Suppose that some operations are removed from a legal
 // history. The remaining operations are still legal if none of them needs a
 // removed operation. With this rule, the checker finds a small illegal part of
@@ -67,6 +67,18 @@ type Model[S, In, Out any] struct {
 	// the other and reports whether its answer is right. The object shares no
 	// code with Step.
 	Object func() func(in In, out Out) bool
+}
+
+// Same is Model.Equal for a comparable state.
+func Same[S comparable](a, b S) bool { return a == b }
+
+// HashAll is Model.Hash for a list of values.
+func HashAll(s []int32) uint64 {
+	h := uint64(len(s))
+	for _, v := range s {
+		h = (h ^ uint64(uint32(v))) * 0x9e3779b97f4a7c15
+	}
+	return h
 }
 
 // Outcome is the result of a decider.
@@ -148,6 +160,11 @@ const (
 	OutOfMemory = "the memory ran out"
 	OutOfSteps  = "the steps ran out"
 )
+
+// Exceeds reports whether n items of the given size need more memory than b allows.
+func Exceeds(b Budget, n, bytesEach int) bool {
+	return b.Bytes > 0 && int64(n)*int64(bytesEach) > b.Bytes
+}
 
 // Verify returns an error if order is not a linearization. An order is a
 // linearization if it meets four conditions:

@@ -50,7 +50,7 @@ type Prefer func(op, due int32) int64
 func DecideWithPreference[S, In, Out any](m spec.Model[S, In, Out], ops []spec.Op[In, Out], b spec.Budget, prefer Prefer) spec.Finding[Out] {
 	p := search.Problem[S]{
 		Ops: make([]search.Op, len(ops)), Init: func() []S { return []S{m.Init} }, Equal: m.Equal, Hash: m.Hash,
-		Trusted: true, Prefer: prefer, Budget: search.Budget{Stop: b.Stop, Bytes: b.Bytes, Steps: b.Steps},
+		Trusted: true, Prefer: prefer, Budget: search.Budget(b),
 	}
 	for i := range ops {
 		o := &ops[i]
