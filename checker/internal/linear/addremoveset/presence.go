@@ -107,13 +107,20 @@ func (d *decider) decideElement(e element) outcome {
 func (d *decider) groupByElement() []element {
 	values := spec.NewValues(d.Ops, func(in In) (int32, bool) { return in.V, true })
 	all, whole := make([]element, values.Len()), spec.NewTimeline(d.Ops, ranks.Upto(len(d.Ops)))
+	sizes := make([]int, len(all))
+	for i := range d.Ops {
+		sizes[values.Lookup(d.Ops[i].In.V)]++
+	}
+	for slot, n := range sizes {
+		all[slot] = element{Calls: make([]int32, 0, n), Returns: make([]int32, 0, n)}
+	}
 	for _, i := range whole.Calls {
 		e := &all[values.Lookup(d.Ops[i].In.V)]
 		e.Calls = append(e.Calls, i)
 	}
 	for _, i := range whole.Returns {
 		e := &all[values.Lookup(d.Ops[i].In.V)]
-		e.Returns = append(slices.Grow(e.Returns, len(e.Calls)-len(e.Returns)), i)
+		e.Returns = append(e.Returns, i)
 	}
 	return all
 }

@@ -98,10 +98,10 @@ func (r *reduction) decide(b spec.Budget) spec.Finding[Out] {
 		return r.Finding()
 	}
 	f := register.Decide(r.out, 0, r.values, b)
-	for _, c := range f.Conflicts {
+	for k, c := range f.Conflicts {
 		// A conflict of the key also has the gets that show what an append found,
 		// and the operations that set the pieces of each get.
-		r.Refute(c.Explanation, spec.WithNeeded(c.Ops, func(i int32) []int32 {
+		f.Conflicts[k] = spec.NewConflict(r.Ops, c.Explanation, spec.WithNeeded(c.Ops, func(i int32) []int32 {
 			switch verb := r.Ops[i].In.Verb; {
 			case verb == Get:
 				return r.findParts(i)
@@ -111,7 +111,7 @@ func (r *reduction) decide(b spec.Budget) spec.Finding[Out] {
 			return nil
 		}, len(r.Ops))...)
 	}
-	return spec.Finding[Out]{Outcome: f.Outcome, Order: f.Order, Conflicts: r.Conflicts, Why: f.Why}
+	return spec.Finding[Out]{Outcome: f.Outcome, Order: f.Order, Conflicts: f.Conflicts, Why: f.Why}
 }
 
 // reduction translates the history of a key into the history of a register.

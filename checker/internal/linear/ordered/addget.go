@@ -1,7 +1,6 @@
 package ordered
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -125,16 +124,20 @@ func DecideAddGet(ops []spec.Op[AddIn, AddOut], b spec.Budget) spec.Finding[AddO
 func newAddGet(ops []addOp, b spec.Budget) *addGet {
 	d := &addGet{grouping: newGrouping(ops), b: b, sign: 1, levels: []level{{add: -1, knownBy: -1}}}
 	d.crashed = spec.ByCall(ops, spec.Where(ops, func(o *addOp) bool { return o.Crashed && changes(o) }))
-	hasSign := func(sign int) bool {
-		return slices.ContainsFunc(ops, func(o addOp) bool { return o.In.Add && cmp.Compare(o.In.Delta, 0) == sign })
+	up, down := false, false
+	for i := range ops {
+		in := ops[i].In
+		up, down = up || in.Add && in.Delta > 0, down || in.Add && in.Delta < 0
 	}
-	if hasSign(-1) {
-		if d.sign = -1; hasSign(1) {
-			d.sign = 0
-			d.chainAdds()
-			return d
-		}
+	switch {
+	case up && down:
+		d.sign = 0
+		d.chainAdds()
+		return d
+	case down:
+		d.sign = -1
 	}
+	d.levels = slices.Grow(d.levels, len(ops)/2)
 	for run := range d.runs(func(out AddOut) int64 { return d.sign * out.V }) {
 		d.addLevel(run)
 	}

@@ -56,19 +56,26 @@ func (c *collection[In, Out]) adder(v int32) int32         { return c.By[c.Looku
 // isSound returns false if read r is illegal by itself: an element occurs twice, or
 // nobody added it. Otherwise it also counts the elements that have a level.
 func (c *collection[In, Out]) isSound(r int32) (known int, sound bool) {
+	slots, level, lastRead := c.Slots, c.level, c.lastRead
 	for _, v := range c.elements(r) {
-		switch slot := c.Lookup(v); {
-		case slot < 0:
-			c.Refute(fmt.Sprintf("{%d} returned {=%d}, which nobody ever %s", r, v, c.done), r)
+		slot := slots.Lookup(v)
+		if slot < 0 || lastRead[slot] == r+1 {
+			c.reportUnsound(r, v)
 			return 0, false
-		case c.lastRead[slot] == r+1:
-			c.Refute(c.twice(r, v, c.By[slot]), r, c.By[slot])
-			return 0, false
-		default:
-			c.lastRead[slot], known = r+1, known+int(min(c.level[slot], 1))
+		}
+		if lastRead[slot] = r + 1; level[slot] > 0 {
+			known++
 		}
 	}
 	return known, true
+}
+
+func (c *collection[In, Out]) reportUnsound(r, v int32) {
+	if c.Lookup(v) < 0 {
+		c.Refute(fmt.Sprintf("{%d} returned {=%d}, which nobody ever %s", r, v, c.done), r)
+	} else {
+		c.Refute(c.twice(r, v, c.adder(v)), r, c.adder(v))
+	}
 }
 
 // firstOf returns the first element of a read whose slot meets a condition.

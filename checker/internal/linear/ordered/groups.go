@@ -43,13 +43,15 @@ func (d *grouping[In, Out]) runs(number func(Out) int64) iter.Seq[[]int32] {
 	key := func(i int32) int64 { return number(d.Ops[i].Out) }
 	return func(yield func([]int32) bool) {
 		rest := ranks.Sorted(spec.Where(d.Ops, func(o *spec.Op[In, Out]) bool { return !o.Crashed }), key)
-		for n := 1; len(rest) > 0; n++ {
-			if n == len(rest) || key(rest[n]) != key(rest[0]) {
-				if !yield(rest[:n]) {
-					return
-				}
-				rest, n = rest[n:], 0
+		for len(rest) > 0 {
+			n, first := 1, key(rest[0])
+			for n < len(rest) && key(rest[n]) == first {
+				n++
 			}
+			if !yield(rest[:n]) {
+				return
+			}
+			rest = rest[n:]
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package ordered
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -107,8 +106,9 @@ func DecideSet(ops []spec.Op[SetIn, SetOut], b spec.Budget) spec.Finding[SetOut]
 				continue
 			case len(c.elements(r)) > size:
 				for _, v := range c.elements(r) {
-					level := &c.level[c.Lookup(v)]
-					*level = cmp.Or(*level, int32(len(c.shownBy)))
+					if level := &c.level[c.Lookup(v)]; *level == 0 {
+						*level = int32(len(c.shownBy))
+					}
 				}
 				c.shownBy, size = append(c.shownBy, r), len(c.elements(r))
 			}

@@ -93,17 +93,18 @@ func DecideList(ops []spec.Op[ListIn, ListOut], b spec.Budget) spec.Finding[List
 // isPrefix reports whether the longest read begins with the elements of read r.
 func isPrefix(c *collection[ListIn, ListOut], r, longest int32) bool {
 	mine, whole := c.elements(r), c.elements(longest)
-	for k := range mine {
-		if mine[k] == whole[k] {
-			continue
-		}
-		if _, sound := c.isSound(r); sound {
-			say := fmt.Sprintf("{%d} has {=%d} at position %d and {%d} has {=%d} there: no list can have been both", r, mine[k], k+1, longest, whole[k])
-			c.Refute(say, r, longest, c.adder(mine[k]), c.adder(whole[k]))
-		}
-		return false
+	if slices.Equal(mine, whole[:len(mine)]) {
+		return true
 	}
-	return true
+	if _, sound := c.isSound(r); sound {
+		k := 0
+		for mine[k] == whole[k] {
+			k++
+		}
+		say := fmt.Sprintf("{%d} has {=%d} at position %d and {%d} has {=%d} there: no list can have been both", r, mine[k], k+1, longest, whole[k])
+		c.Refute(say, r, longest, c.adder(mine[k]), c.adder(whole[k]))
+	}
+	return false
 }
 
 // ListNeeds is explained in package spec. A read needs the appends of its elements.

@@ -12,7 +12,7 @@ import (
 func Where[In, Out any](ops []Op[In, Out], meets func(*Op[In, Out]) bool) (ids []int32) {
 	for i := range ops {
 		if meets(&ops[i]) {
-			ids = append(ids, int32(i))
+			ids = append(slices.Grow(ids, len(ops)-i), int32(i)) // it grows only once
 		}
 	}
 	return ids

@@ -2,6 +2,7 @@ package spectest
 
 import (
 	"cmp"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 
@@ -68,7 +69,7 @@ func Simulate[S, In, Out any](r *rand.Rand, m spec.Model[S, In, Out], in func(r 
 }
 
 // takeEffect lets the operations take effect in the given order. If an
-// operation has no right answer, it crashes.
+// operation has no right answer, the object would block it, so it never returns.
 func takeEffect[S, In, Out any](r *rand.Rand, m spec.Model[S, In, Out], ops []spec.Op[In, Out], order []int32) {
 	state := m.Init
 	for _, i := range order {
@@ -79,8 +80,11 @@ func takeEffect[S, In, Out any](r *rand.Rand, m spec.Model[S, In, Out], ops []sp
 			continue
 		}
 		out := outs[r.IntN(len(outs))]
-		state, _ = m.Step(state, o.In, out)
-		if !o.Crashed {
+		next, ok := m.Step(state, o.In, out)
+		if !ok {
+			panic(fmt.Sprintf("model %s offers %v to %v and then refuses it", m.Name, out, o.In))
+		}
+		if state = next; !o.Crashed {
 			o.Out = out
 		}
 	}

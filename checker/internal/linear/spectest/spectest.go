@@ -54,7 +54,7 @@ func (s Subject[S, In, Out]) Random(r *rand.Rand) []spec.Op[In, Out] {
 	spread := 1 + r.IntN(6)
 	type effect struct {
 		at int64
-		op int
+		op int32
 	}
 	var ops []spec.Op[In, Out]
 	var effects []effect
@@ -74,31 +74,16 @@ func (s Subject[S, In, Out]) Random(r *rand.Rand) []spec.Op[In, Out] {
 		}
 		ops = append(ops, o)
 		if !o.Crashed || r.IntN(2) == 0 {
-			effects = append(effects, effect{at, i})
+			effects = append(effects, effect{at, int32(i)})
 		}
 	}
 	r.Shuffle(len(effects), func(i, j int) { effects[i], effects[j] = effects[j], effects[i] })
 	slices.SortStableFunc(effects, func(a, b effect) int { return int(a.at - b.at) })
-	state := s.Model.Init
+	var order []int32
 	for _, e := range effects {
-		o := &ops[e.op]
-		outs := s.Model.Outs(state, o.In)
-		if len(outs) == 0 {
-			if !o.Crashed { // the object would block the operation, so it never returns
-				o.Crashed, o.Return = true, spec.Never
-			}
-			continue
-		}
-		out := outs[r.IntN(len(outs))]
-		next, ok := s.Model.Step(state, o.In, out)
-		if !ok {
-			panic(fmt.Sprintf("model %s offers %v to %v and then refuses it", s.Model.Name, out, o.In))
-		}
-		state = next
-		if !o.Crashed {
-			o.Out = out
-		}
+		order = append(order, e.op)
 	}
+	takeEffect(r, s.Model, ops, order)
 	if r.IntN(3) > 0 {
 		for range 1 + r.IntN(3) {
 			s.mutate(r, ops)
