@@ -4,8 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
+	"hash/maphash"
 	"math"
+	"slices"
 
 	"github.com/capstan-dev/capstan/internal/memory"
 )
@@ -18,7 +19,7 @@ const (
 	// The limits are checked after each checkEvery events. The size of the whole history
 	// is estimated as soon as `sample` bytes were read.
 	checkEvery = 1 << 12
-	sample     = 1 << 20
+	sample     = 256 << 10
 	bufferSize = 64 << 10
 )
 
@@ -27,24 +28,6 @@ type progress struct {
 	size   int64 // 0 if unknown
 	read   int64
 	memory int64 // 0: not determined yet
-}
-
-// counted returns a reader that updates the progress. The last `buffered` bytes do not
-// count, because they may not have been decoded yet.
-func (p *progress) counted(r io.Reader, buffered int64) io.Reader {
-	p.read = -buffered
-	return countingReader{r, &p.read}
-}
-
-type countingReader struct {
-	r io.Reader
-	n *int64
-}
-
-func (c countingReader) Read(p []byte) (int, error) {
-	n, err := c.r.Read(p)
-	*c.n += int64(n)
-	return n, err
 }
 
 // share returns the part of the file that was read, or 0 if it is too early to tell.
@@ -59,7 +42,7 @@ func (p *progress) share() float64 {
 // `events` events, whose values have `values` bytes.
 func (p *progress) checkLimits(events int, values int64, line int32) error {
 	need := float64(events)*eventBytes + float64(values)
-	if p.memory == 0 && need > 4*sample {
+	if p.memory == 0 && need > 4<<20 {
 		p.memory = memory.Available()
 	}
 	// The first records may be shorter than the others, so the estimate must be far off
@@ -90,22 +73,42 @@ func (s *historyBuilder) makeRoom(r *record) error {
 			all = min(all, float64(s.memory/eventBytes))
 		}
 		s.events = append(memory.Large[Event](0, max(int(all), n+n/16)+checkEvery), s.events...)
+		if s.keys != nil {
+			s.keys = slices.Grow(s.keys, cap(s.events)-n)
+		}
 	}
 	return nil
 }
 
-// valueStore copies values into large chunks of memory.
+// valueStore copies values into large chunks of memory. Most short values are equal to a
+// recent one, and share its memory.
 type valueStore struct {
-	chunk []byte
-	size  int64
+	chunk  []byte
+	size   int64
+	recent []json.RawMessage // by hash
+	seed   maphash.Seed
 }
 
-const chunkSize = 64 << 10
+const chunkSize, maxShared = 64 << 10, 64
 
 func (s *valueStore) keep(v []byte) json.RawMessage {
 	if isNull(v) {
 		return jsonNull
 	}
+	if len(v) > maxShared {
+		return s.copyOf(v)
+	}
+	if s.recent == nil {
+		s.recent, s.seed = make([]json.RawMessage, 1<<12), maphash.MakeSeed()
+	}
+	recent := &s.recent[maphash.Bytes(s.seed, v)%uint64(len(s.recent))]
+	if !bytes.Equal(*recent, v) {
+		*recent = s.copyOf(v)
+	}
+	return *recent
+}
+
+func (s *valueStore) copyOf(v []byte) json.RawMessage {
 	s.size += int64(len(v))
 	if len(v) > chunkSize/8 {
 		return bytes.Clone(v)
