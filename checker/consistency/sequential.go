@@ -190,7 +190,7 @@ func (s *runs) runCycleViolation(cycle []runOrder) violation {
 	var say []string
 	first := slices.Index(cycle, slices.MinFunc(cycle, func(a, b runOrder) int { return int(a.before - b.before) }))
 	for _, o := range slices.Concat(cycle[first:], cycle[:first]) {
-		ops = slices.Concat(ops, s.casChain(o.before), s.casChain(o.after))
+		ops = append(append(ops, s.casChain(o.before)...), s.casChain(o.after)...)
 		say = append(say, fmt.Sprintf("{%d} came before its {.%d}", o.before, o.after))
 	}
 	return newViolation(Sequential, slices.Max(ops), ops, "%s; no single order of the writes fits all these processes", strings.Join(say, "; "))

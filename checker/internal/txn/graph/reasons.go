@@ -77,13 +77,14 @@ func (g *Reasons[E]) Order() (order []int32, cycle []E) {
 		return g.shortPath(v, v, limit, func(_, to int32) bool { return !sorted[to] })
 	}
 	cycle, g.Visited = through(g.onCycle(sorted), unlimited), 0
-	for v, starts := int32(0), 0; int(v) < g.Vertices && starts < maxStarts && g.Visited < maxVisited && g.steps(cycle) > 2; v++ {
+	steps := g.steps(cycle)
+	for v, starts := int32(0), 0; int(v) < g.Vertices && starts < maxStarts && g.Visited < maxVisited && steps > 2; v++ {
 		if sorted[v] {
 			continue
 		}
 		starts++
-		if shorter := through(v, g.steps(cycle)); shorter != nil {
-			cycle = shorter
+		if shorter := through(v, steps); shorter != nil {
+			cycle, steps = shorter, g.steps(shorter)
 		}
 	}
 	return nil, cycle
