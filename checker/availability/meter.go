@@ -2,6 +2,7 @@ package availability
 
 import (
 	"cmp"
+	"container/heap"
 	"maps"
 	"math"
 	"slices"
@@ -159,24 +160,35 @@ func rateOf(s scope, parts []part) Rate {
 type silenceSearch struct {
 	found     Silence
 	silent    bool
-	from, end time.Duration   // the beginning of the current silence, and the end of the last call
-	answers   []time.Duration // those after the last invocation, sorted
+	from, end time.Duration // the beginning of the current silence, and the end of the last call
+	answers   times         // those after the last invocation
+}
+
+// times is a heap with the earliest time first.
+type times []time.Duration
+
+func (t *times) Len() int           { return len(*t) }
+func (t *times) Less(i, j int) bool { return (*t)[i] < (*t)[j] }
+func (t *times) Swap(i, j int)      { (*t)[i], (*t)[j] = (*t)[j], (*t)[i] }
+func (t *times) Push(x any)         { *t = append(*t, x.(time.Duration)) }
+
+// Pop returns nothing, which saves an allocation.
+func (t *times) Pop() any {
+	*t = (*t)[:len(*t)-1]
+	return nil
 }
 
 // add adds a call. After the time `limit`, the call counts as ended without an answer.
 func (s *silenceSearch) add(p history.Pair, limit time.Duration) {
-	n := 0
-	for ; n < len(s.answers) && s.answers[n] <= p.Invoke.Time; n++ {
-		s.endSilence(s.answers[n])
+	for ; len(s.answers) > 0 && s.answers[0] <= p.Invoke.Time; heap.Pop(&s.answers) {
+		s.endSilence(s.answers[0])
 	}
-	s.answers = slices.Delete(s.answers, 0, n)
 	if !s.silent {
 		s.silent, s.from = true, p.Invoke.Time
 	}
 	if p.Complete != nil && p.Complete.Time <= limit {
 		if limit = p.Complete.Time; p.Answered() {
-			at, _ := slices.BinarySearch(s.answers, limit)
-			s.answers = slices.Insert(s.answers, at, limit)
+			heap.Push(&s.answers, limit)
 		}
 	}
 	s.end = max(s.end, limit)

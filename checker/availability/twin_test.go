@@ -136,6 +136,41 @@ func BenchmarkMeasure(b *testing.B) {
 	}
 }
 
+// manyClients returns a history in which all clients call at once, and get their answers in
+// a random order, one in each millisecond after the first second. Each then calls again.
+func manyClients(n int) *history.History {
+	b := &builder{}
+	for p := range n {
+		b.event(0, p, history.Invoke, "read", "n1", "null")
+	}
+	for i, p := range rand.New(rand.NewPCG(1, 1)).Perm(n) {
+		at := time.Second + time.Duration(i)*time.Millisecond
+		b.event(at, p, history.OK, "read", "n1", "1")
+		b.event(at, p, history.Invoke, "read", "n1", "null")
+	}
+	return &b.h
+}
+
+func TestOutageOfManyClients(t *testing.T) {
+	r, err := availability.Measure(manyClients(1000))
+	if err != nil || r.Outage.From != 0 || r.Outage.Length != time.Second || r.Outage.Sum != time.Second {
+		t.Errorf("got %+v, %v; want only the first second", r.Outage, err)
+	}
+}
+
+func BenchmarkManyClients(b *testing.B) {
+	for _, n := range []int{1e4, 1e5} {
+		h := manyClients(n)
+		b.Run(fmt.Sprintf("n=%d", n), func(b *testing.B) {
+			for b.Loop() {
+				if _, err := availability.Measure(h); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
+
 // TestEndOfTheLoad checks that a call counts if it began in the last moment of the load.
 func TestEndOfTheLoad(t *testing.T) {
 	b := &builder{}
