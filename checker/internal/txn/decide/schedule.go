@@ -10,6 +10,7 @@ type scheduler struct {
 	in      rows    // by vertex: its predecessors
 	current []int32 // by key: the latest version that was placed
 	next    []int32 // by key: the first version that has not been placed
+	visited []int32 // by version: how many of its readers were placed, or wait for others
 	seen    []bool  // by vertex: it was placed, or waits for others
 	by      []int32
 	depth   int // number of vertices that wait
@@ -27,6 +28,7 @@ const maxCompared = 256
 // scheduleAll returns all vertices in the order that the scheduler finds.
 func (p *problem) scheduleAll(in rows) []int32 {
 	s := &scheduler{problem: p, in: in, current: make([]int32, p.Keys), next: make([]int32, p.Keys), seen: make([]bool, p.vertices), by: make([]int32, 0, p.vertices)}
+	s.visited = make([]int32, len(p.Versions))
 	for v := range p.Versions {
 		if p.Versions[v].Writer == None {
 			s.current[p.Versions[v].Key] = int32(v)
@@ -60,10 +62,10 @@ func (s *scheduler) placeVertex(v int32) {
 		s.placeEarlier(w)
 	}
 	for _, w := range s.writes.Row(t) {
-		for _, r := range s.readers.Row(s.current[s.Versions[w].Key]) {
-			if r != t {
-				s.placeVertex(s.beginOf(r))
-			}
+		old := s.current[s.Versions[w].Key]
+		for readers, n := s.readers.Row(old), &s.visited[old]; int(*n) < len(readers); {
+			*n++
+			s.placeVertex(s.beginOf(readers[*n-1]))
 		}
 	}
 	s.by = append(s.by, v)

@@ -70,10 +70,11 @@ func describeExistence(kind string) string {
 // prove the order of versions.
 func Transactions(a infer.Anomaly) []int32 {
 	var out []int32
+	added := map[int32]bool{}
 	add := func(txns ...int32) {
 		for _, t := range txns {
-			if !slices.Contains(out, t) {
-				out = append(out, t)
+			if !added[t] {
+				out, added[t] = append(out, t), true
 			}
 		}
 	}

@@ -2,8 +2,10 @@ package explain_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,7 +20,7 @@ import (
 
 // readLog returns the log of a history with lines of the form "PROCESS TYPE
 // VALUE".
-func readLog(t *testing.T, text string) *txnlog.Log {
+func readLog(t testing.TB, text string) *txnlog.Log {
 	t.Helper()
 	var s strings.Builder
 	for line := range strings.Lines(text) {
@@ -125,6 +127,37 @@ func TestNoCycle(t *testing.T) {
 	for _, want := range []string{"serializable allows no execution of these 3 transactions", "T2 (process 2, ok): r 1 2"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q does not have %q", text, want)
+		}
+	}
+}
+
+// BenchmarkLargeAnomaly shows that the time is linear if one anomaly has all transactions.
+func BenchmarkLargeAnomaly(b *testing.B) {
+	for _, c := range []struct {
+		name  string
+		infer txn.Infer
+		line  func(i, n int) string
+	}{
+		{"lost update", lists.Infer, func(i, _ int) string { return fmt.Sprintf("0 ok [[:r 1 []] [:append 1 %d]]\n", i) }},
+		{"cyclic versions", registers, func(i, n int) string { return fmt.Sprintf("0 ok [[:r 1 %d] [:w 1 %d]]\n", i, (i+1)%n) }},
+	} {
+		for _, n := range []int{1e4, 1e5} {
+			b.Run(fmt.Sprintf("%s/n=%d", c.name, n), func(b *testing.B) {
+				var text strings.Builder
+				for i := range n {
+					text.WriteString(c.line(i, n))
+				}
+				l := readLog(b, text.String())
+				for b.Loop() {
+					o, err := txn.Check(b.Context(), l, c.infer, "snapshot-isolation")
+					if err != nil {
+						b.Fatal(err)
+					}
+					if !slices.ContainsFunc(o.Anomalies, func(a infer.Anomaly) bool { return len(explain.Transactions(a)) == n }) {
+						b.Fatal("no anomaly has all transactions")
+					}
+				}
+			})
 		}
 	}
 }

@@ -153,10 +153,10 @@ func (o *versionOrder) sortArcs() {
 func (o *versionOrder) describeCycle(cycle []arc) infer.Found {
 	first := slices.Index(cycle, slices.MinFunc(cycle, byEnds))
 	cycle = slices.Concat(cycle[first:], cycle[:first])
-	f := infer.Found{Key: o.key}
+	f, added := infer.Found{Key: o.key}, map[int32]bool{}
 	add := func(txn, mop int32) {
-		if txn != infer.None && !slices.Contains(f.Txns, txn) {
-			f.Txns, f.Mops = append(f.Txns, txn), append(f.Mops, mop)
+		if txn != infer.None && !added[txn] {
+			f.Txns, f.Mops, added[txn] = append(f.Txns, txn), append(f.Mops, mop), true
 		}
 	}
 	var why []string
