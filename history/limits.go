@@ -99,7 +99,7 @@ func (s *valueStore) keep(v []byte) json.RawMessage {
 		return s.copyOf(v)
 	}
 	if s.recent == nil {
-		s.recent, s.seed = make([]json.RawMessage, 1<<12), maphash.MakeSeed()
+		s.recent, s.seed = make([]json.RawMessage, 1<<14), maphash.MakeSeed()
 	}
 	recent := &s.recent[maphash.Bytes(s.seed, v)%uint64(len(s.recent))]
 	if !bytes.Equal(*recent, v) {

@@ -8,6 +8,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/linear/register"
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/jsonvalue"
 )
 
 // keyCalls holds the calls of one key before they are decoded.
@@ -25,6 +26,7 @@ type keyCalls struct {
 type spare struct {
 	ops      any // []spec.Op[In, Out]
 	calls    []int32
+	values   jsonvalue.Names
 	register register.Decider
 }
 

@@ -182,29 +182,19 @@ func (x *object[S, In, Out]) verifyFinding(f spec.Finding[Out], by string) decis
 			return decision{defect: true, why: fmt.Sprintf("defect: %s found a linearization that does not hold: %v", by, err)}
 		}
 		d.order, d.assumed = f.Order, f.Assumed
-		d.steps.seen = crashedIn(x.ops, f.Order)
-		d.steps.unseen = crashedIn(x.ops, nil) - d.steps.seen
-	}
-	return d
-}
-
-// crashedIn returns the number of crashed operations in `order`. If order is
-// nil, it counts the crashed operations in ops.
-func crashedIn[In, Out any](ops []spec.Op[In, Out], order []int32) int {
-	n := 0
-	if order == nil {
-		for i := range ops {
-			if ops[i].Crashed {
-				n++
+		for _, i := range f.Order {
+			if x.ops[i].Crashed {
+				d.steps.seen++
+			}
+		}
+		d.steps.unseen = -d.steps.seen
+		for i := range x.ops {
+			if x.ops[i].Crashed {
+				d.steps.unseen++
 			}
 		}
 	}
-	for _, i := range order {
-		if ops[i].Crashed {
-			n++
-		}
-	}
-	return n
+	return d
 }
 
 // decideBySearch decides the key with the search. Before the search, it calls

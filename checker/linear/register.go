@@ -35,7 +35,7 @@ func isOpaque(o *registerOp) bool {
 // withCAS is true, the register has compare-and-set.
 func openRegister(withCAS bool) func(*keyCalls) (problem, error) {
 	return func(k *keyCalls) (problem, error) {
-		values := jsonvalue.NamesFor(k.Len(k.key) / 2)
+		values := k.spare.values.Reset(k.Len(k.key) / 2)
 		init := values.NumberOf(k.o.Init)
 		ops, at, err := decodeCalls(k, func(c call) (register.In, register.Out, bool, error) {
 			return k.decodeRegisterCall(c, values, withCAS)

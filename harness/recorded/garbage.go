@@ -1,6 +1,7 @@
 package recorded
 
 import (
+	"runtime"
 	"runtime/debug"
 
 	"github.com/capstan-dev/capstan/history"
@@ -32,6 +33,13 @@ func tuneGarbageCollector(f *history.File) (reset func()) {
 	return func() {
 		unlimit()
 		debug.SetGCPercent(before)
+	}
+}
+
+// collectAfterReading lets the check use the memory that the reader needed for keys and for sorting.
+func collectAfterReading(h *history.History) {
+	if len(h.Events) > 500_000 && (h.HasKeys || h.Sorted != "") {
+		runtime.GC()
 	}
 }
 

@@ -49,6 +49,7 @@ func Check(ctx context.Context, f *history.File, o Options) (res reports.Results
 		return Unread(path, readErr), readErr
 	}
 	o.kept.keep(f, h)
+	collectAfterReading(h)
 	o.noteOrder(path, h.Sorted)
 	defer func() { o.nameClients(&res, err, h.Clients) }()
 	if !slices.ContainsFunc(h.Events, func(e history.Event) bool { return e.Process >= 0 }) {

@@ -29,8 +29,13 @@ const firstText = math.MinInt64
 func NewNames() *Names { return NamesFor(0) }
 
 // NamesFor is like NewNames, and reserves memory for a number of values.
-func NamesFor(values int) *Names {
-	return &Names{values: append(make([]int64, 0, values+4), firstText), slots: make([]int32, 2<<bits.Len(uint(values+4))), texts: []string{"null"}}
+func NamesFor(values int) *Names { return new(Names).Reset(values) }
+
+// Reset is like NamesFor, and uses the memory of n again.
+func (n *Names) Reset(values int) *Names {
+	n.values, n.texts = append(slices.Grow(n.values[:0], values+4), firstText), append(n.texts[:0], "null")
+	n.slots, n.byText = append(n.slots[:0], make([]int32, 2<<bits.Len(uint(values+4)))...), nil
+	return n
 }
 
 // NumberOf returns the number of a value. A new value gets a new number.

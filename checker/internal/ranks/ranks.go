@@ -87,8 +87,14 @@ func Sorted(items []int32, key func(int32) int64) []int32 {
 // Equal keys keep their order. Ascending uses a radix sort, which is faster if
 // the keys are close together. The key math.MaxInt64 can stand for "never" and
 // does not make the sort slower.
-func Ascending(keys []int64) []int32 {
-	order := Upto(len(keys))
+func Ascending(keys []int64) []int32 { return AscendingIn(nil, keys) }
+
+// AscendingIn is like Ascending, and may use the memory of an earlier result.
+func AscendingIn(order []int32, keys []int64) []int32 {
+	order = slices.Grow(order[:0], len(keys))
+	for i := range int32(len(keys)) {
+		order = append(order, i)
+	}
 	switch {
 	case slices.IsSorted(keys):
 	case len(keys) < small:

@@ -14,7 +14,9 @@ import (
 // the number of the key.
 type History struct {
 	decide.History
-	Ops []int32 // by transaction: its operation
+	Ops     []int32 // by transaction: its operation
+	decider decide.Decider
+	order   []int32
 }
 
 // Reset leaves a history without operations, with room for the given numbers.
@@ -48,11 +50,11 @@ func (h *History) AddRead(txn, version int32) {
 }
 
 // Decide asks the judge. An illegal finding has no conflicts: the caller knows
-// the words for the clashes.
+// the words for the clashes. The next call for h overwrites the order of the finding.
 func Decide[Out any](h *History, b spec.Budget) (spec.Finding[Out], []decide.Clash) {
 	var a decide.Answer
 	if steps := int64(0); !b.Stopped() {
-		a = decide.Decide(&h.History, decide.Serial, func() bool {
+		a = h.decider.Decide(&h.History, decide.Serial, func() bool {
 			steps += 256
 			return b.Stopped() || b.Steps > 0 && steps > b.Steps
 		})
@@ -65,9 +67,9 @@ func Decide[Out any](h *History, b spec.Budget) (spec.Finding[Out], []decide.Cla
 	case a.Order == nil:
 		return spec.Finding[Out]{Outcome: spec.Illegal, Frontier: spec.Never}, a.Clashes
 	}
-	order := make([]int32, h.Txns)
+	h.order = append(h.order[:0], a.Order...)
 	for txn, at := range a.Order {
-		order[at] = h.Ops[txn]
+		h.order[at] = h.Ops[txn]
 	}
-	return spec.Finding[Out]{Outcome: spec.Legal, Order: order}, nil
+	return spec.Finding[Out]{Outcome: spec.Legal, Order: h.order}, nil
 }

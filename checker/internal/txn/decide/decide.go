@@ -118,8 +118,18 @@ type Answer struct {
 
 // Decide looks for an execution that the model allows. stop reports whether the
 // time has run out; Decide calls it often.
-func Decide(h *History, m Model, stop func() bool) Answer {
-	if k := newOneKey(h, m); k != nil {
+func Decide(h *History, m Model, stop func() bool) Answer { return new(Decider).Decide(h, m, stop) }
+
+// Decider uses the same memory for one history after the other, if they have only one key.
+type Decider struct {
+	links                                   []link
+	zones                                   []zone
+	version, byCall, heads, at, count, next []int32
+}
+
+// Decide is like the function of this name. The answer is valid until the next call.
+func (d *Decider) Decide(h *History, m Model, stop func() bool) Answer {
+	if k := d.newOneKey(h, m); k != nil {
 		return k.decide()
 	}
 	p := newProblem(h.withBarriers(), m)

@@ -23,8 +23,17 @@ type oneKey struct {
 	*History
 	links   []link  // by version
 	version []int32 // by transaction: the version that it wrote, or else the one that it read
-	byCall  []int32
 	clashes []Clash
+	spare   *Decider
+}
+
+// filled returns n copies of a value. It overwrites the memory that it has returned before.
+func filled[T any](memory *[]T, n int, value T) []T {
+	*memory = slices.Grow((*memory)[:0], n+1)[:n] // an empty order is not nil
+	for i := range *memory {
+		(*memory)[i] = value
+	}
+	return *memory
 }
 
 // period sums up the transactions that used some versions: `first` returned
@@ -63,11 +72,11 @@ type zone struct {
 
 // newOneKey returns nil if the history needs the search: for example, because a
 // transaction has several reads, or no step.
-func newOneKey(h *History, m Model) *oneKey {
+func (d *Decider) newOneKey(h *History, m Model) *oneKey {
 	if m != Serial || h.Keys != 1 || len(h.Calls) != h.Txns || len(h.Known)+len(h.Order) > 0 {
 		return nil
 	}
-	k := &oneKey{History: h, links: make([]link, len(h.Versions)), version: slices.Repeat([]int32{None}, h.Txns)}
+	k := &oneKey{History: h, links: filled(&d.links, len(h.Versions), link{}), version: filled(&d.version, h.Txns, None), spare: d}
 	for v, x := range h.Versions {
 		if k.links[v] = (link{period{dawn, dawn, None, None}, None, None}); x.Writer != None {
 			k.links[v].period, k.version[x.Writer] = k.periodOf(x.Writer), int32(v)
@@ -89,7 +98,7 @@ func newOneKey(h *History, m Model) *oneKey {
 	if slices.Contains(k.version, None) {
 		return nil
 	}
-	k.byCall = ranks.Ascending(h.Calls)
+	d.byCall = ranks.AscendingIn(d.byCall, h.Calls)
 	return k
 }
 
@@ -110,7 +119,7 @@ func (k *oneKey) decide() Answer {
 // findZones returns the zones of the chains that agree with real time, and the
 // first versions of the others.
 func (k *oneKey) findZones() (zones []zone, broken []int32) {
-	zones = make([]zone, 0, len(k.links))
+	zones = filled(&k.spare.zones, len(k.links), zone{})[:0]
 	reached := make([]bool, len(k.links))
 	for head := range int32(len(k.links)) {
 		if k.links[head].prev != None {
@@ -147,7 +156,7 @@ func (k *oneKey) findZones() (zones []zone, broken []int32) {
 // calls. A zone that does not last waits for the next one that does. It comes
 // before that zone if this is possible, and after it if not.
 func (k *oneKey) orderZones(zones []zone) (heads []int32) {
-	heads = make([]int32, 0, len(zones))
+	heads = filled(&k.spare.heads, len(zones), 0)[:0]
 	var waiting []*zone
 	place := func(some ...*zone) {
 		for _, z := range some {
@@ -180,7 +189,7 @@ func (k *oneKey) orderZones(zones []zone) (heads []int32) {
 }
 
 func (k *oneKey) eachByLastCall(zones []zone, f func(*zone)) {
-	at := make([]int32, k.Txns) // by transaction: 1 + the zone in which it was called last
+	at := filled(&k.spare.at, k.Txns, 0) // by transaction: 1 + the zone in which it was called last
 	for n := range zones {
 		if t := zones[n].last; t != None {
 			at[t] = int32(n) + 1
@@ -188,7 +197,7 @@ func (k *oneKey) eachByLastCall(zones []zone, f func(*zone)) {
 			f(&zones[n]) // the initial version, which nobody used
 		}
 	}
-	for _, t := range k.byCall {
+	for _, t := range k.spare.byCall {
 		if at[t] > 0 {
 			f(&zones[at[t]-1])
 		}
@@ -199,8 +208,8 @@ func (k *oneKey) eachByLastCall(zones []zone, f func(*zone)) {
 // order, or None if it belongs to another chain. The writer of a version comes
 // first, and the readers follow by their calls.
 func (k *oneKey) placeTxns(heads []int32) []int32 {
-	at := slices.Repeat([]int32{None}, k.Txns)
-	count, next := make([]int32, len(k.links)), slices.Repeat([]int32{None}, len(k.links))
+	at := filled(&k.spare.at, k.Txns, None)
+	count, next := filled(&k.spare.count, len(k.links), 0), filled(&k.spare.next, len(k.links), None)
 	for _, v := range k.version {
 		count[v]++
 	}
@@ -214,7 +223,7 @@ func (k *oneKey) placeTxns(heads []int32) []int32 {
 			}
 		}
 	}
-	for _, t := range k.byCall {
+	for _, t := range k.spare.byCall {
 		if v := k.version[t]; at[t] == None && next[v] != None {
 			at[t] = next[v]
 			next[v]++
