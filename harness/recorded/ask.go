@@ -214,7 +214,7 @@ func (a *asker) keyInValue() error {
 	var other *history.Event
 	for i := range a.h.Events {
 		e := &a.h.Events[i]
-		if e.Process == history.Nemesis {
+		if !all || e.Process == history.Nemesis {
 			continue
 		}
 		eachValue(e.Value, func(v string) {
@@ -489,7 +489,7 @@ func (a *asker) firstElements() map[string]string {
 	}
 	for key, name := range a.t.Keys { // what a set had at first is in all its reads, unless it was removed
 		for n := range a.t.Len(key) {
-			if p := a.t.Pair(key, n); p.F() == "read" && p.Outcome() == history.OK && a.m.Name != "add-remove-set" {
+			if p := a.t.Pair(key, n); len(elements[name]) > 0 && p.F() == "read" && p.Outcome() == history.OK && a.m.Name != "add-remove-set" {
 				has := map[string]bool{}
 				eachValue(a.t.Value(key, p.Complete), func(v string) { has[v] = true })
 				elements[name] = slices.DeleteFunc(elements[name], func(v string) bool { return !has[v] })
