@@ -23,7 +23,7 @@ func TestEDNEndsAnywhere(t *testing.T) {
 	if _, err := history.ReadEDN(strings.NewReader(text)); err != nil {
 		t.Fatal(err)
 	}
-	for at := strings.Index(text, "{") + 1; at < len(text); at++ {
+	for at := 1; at < len(text); at++ {
 		if _, err := history.ReadEDN(strings.NewReader(text[:at])); err == nil {
 			t.Errorf("%s: no error", text[:at])
 		}

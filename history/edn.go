@@ -97,7 +97,9 @@ func (r *ednReader) readPart(closing byte) byte {
 	case c == '\'': // a quoted list
 		r.at++
 	case c == '#' && !r.beginsWith("#{"):
-		r.token()
+		if r.token(); !r.skipGap(0) {
+			r.fail("the input ends after a tag")
+		}
 	case c == '^':
 		r.discard(1, 0)
 	default:

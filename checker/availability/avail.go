@@ -292,6 +292,7 @@ func MeasureAt(ctx context.Context, h *history.History, o Options) (Report, erro
 		slices.SortStableFunc(pairs, byTime)
 	}
 	m := meter{Index: place.NewIndex[map[string]*calls](h), end: end, silences: map[phaseSide]*silenceSearch{}}
+	m.Changes = true
 	for i, p := range pairs {
 		if i%4096 == 0 && ctx.Err() != nil {
 			return Report{}, ctx.Err()

@@ -161,8 +161,8 @@ type Report struct {
 // resurrected, duplicated or forked. For such a write, the time and the place
 // of the invocation determine the group.
 const (
-	ByPhase = place.ByPhase // the stage, as in package availability
-	BySide  = place.BySide  // only while a fault was in force
+	ByPhase = place.ByPhase // before the faults, during them, or after them; "run" if there are none
+	BySide  = place.BySide
 	ByFault = place.ByFault // one fault, and the side of the node under this fault
 	ByNode  = place.ByNode
 )

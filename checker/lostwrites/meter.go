@@ -157,9 +157,7 @@ func (m *meter) describe(k kind, w *write, why witness) Finding {
 		f.Text = m.describeWrite(w) + " was acknowledged at " + words.Time(w.ack) + " and is lost: " + text
 	}
 	if p := w.place; p != nil {
-		if f.Phase, f.Node, f.Side = m.places.Phases[p.Phase].Name, p.Node, p.Side; p.Stage == place.Changing {
-			f.Side = "all"
-		}
+		f.Phase, f.Node, f.Side = m.places.Phases[p.Phase].Name, p.Node, p.Side
 	}
 	for _, op := range append(ops, w.op) {
 		if op < 0 {

@@ -141,7 +141,6 @@ func Measure(ctx context.Context, h *history.History, o Options) (r Report, ok b
 		return r, false, fmt.Errorf("measure staleness: %w", err)
 	}
 	m := meter{Table: t, o: o, places: place.NewIndex[samples](h), r: Report{Level: o.Level, Timeless: h.Timeless(), Groups: []Group{}, Worst: []Read{}}}
-	m.places.WholeFaults = true
 	for key := range t.Keys {
 		m.measureKey(ctx, key)
 		if err := ctx.Err(); err != nil {

@@ -38,10 +38,10 @@ type Place struct {
 // Index has figures of the type T for each place of a history.
 type Index[T any] struct {
 	*phase.Timeline
-	// WholeFaults counts the time while a fault is injected or healed as part of the fault.
-	WholeFaults bool
-	Entries     []*Entry[T]
-	known       []map[string]*Entry[T] // by twice the phase, plus 1 for Changing; then by node
+	// Changes makes Changing a stage of its own. Otherwise this time is part of its fault.
+	Changes bool
+	Entries []*Entry[T]
+	known   []map[string]*Entry[T] // by twice the phase, plus 1 for Changing; then by node
 }
 
 // Entry is a place with its figures.
@@ -60,7 +60,7 @@ func NewIndex[T any](h *history.History) *Index[T] {
 func (x *Index[T]) At(t time.Duration, node string) *Entry[T] {
 	in := x.PhaseAt(t)
 	stage, nodes := x.Phases[in].Stage, &x.known[2*in]
-	if !x.WholeFaults && StageAt(&x.Phases[in], t) == Changing {
+	if x.Changes && StageAt(&x.Phases[in], t) == Changing {
 		stage, nodes = Changing, &x.known[2*in+1]
 	}
 	e := (*nodes)[node]
@@ -89,8 +89,7 @@ type Group[T any] struct {
 	rank     int // among the groups with the same By
 }
 
-// Groups returns all groups in the order of reports. A place has a side only while its
-// fault is in force.
+// Groups returns all groups in the order of reports. Only places during a fault have a side.
 func (x *Index[T]) Groups() []*Group[T] {
 	slices.SortFunc(x.Entries, func(a, b *Entry[T]) int { return cmp.Or(cmp.Compare(a.Phase, b.Phase), cmp.Compare(a.Node, b.Node)) })
 	groups := map[[2]string]*Group[T]{}
