@@ -309,3 +309,34 @@ func TestEarliestWitness(t *testing.T) {
 		t.Errorf("%s: the first witness has the events %v, want %v", res.Verdict, res.Anomalies[0].Events, want)
 	}
 }
+
+// The decider of lists compares all reads with the longest one, which can be late. The
+// first witness must still be the earliest, however long the list is.
+func TestEarliestWitnessOfALongList(t *testing.T) {
+	h := &history.History{}
+	call := func(f, v string) {
+		for _, kind := range []history.Kind{history.Invoke, history.OK} {
+			h.Events = append(h.Events, history.Event{Index: len(h.Events), Time: time.Duration(len(h.Events)), Kind: kind, F: f, Value: raw(v)})
+		}
+	}
+	var list []string
+	grow := func(n int) {
+		for range n {
+			list = append(list, fmt.Sprint(len(h.Events)))
+			call("append", list[len(list)-1])
+		}
+		call("read", "["+strings.Join(list, ",")+"]")
+	}
+	grow(400)
+	list = list[:390] // ten elements are lost
+	grow(2)
+	want := len(h.Events) - 1
+	grow(50)
+	res := check(t, "list", linear.Options{}, h)
+	if res.Verdict != checker.Invalid {
+		t.Fatalf("%s: %s", res.Verdict, res.Reason)
+	}
+	if events := res.Anomalies[0].Events; len(events) > 8 || slices.Max(events) != want {
+		t.Errorf("the first witness has the events %v, want a few up to %d", events, want)
+	}
+}

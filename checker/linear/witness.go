@@ -77,16 +77,36 @@ func (x *object[S, In, Out]) buildWitnesses(d decision, sc *timeline, b spec.Bud
 		out = append(out, x.buildWitness(s, sc))
 	} else if x.isIllegal(x.until(x.ops, known-1), b) { // the special deciders need not find the earliest violation
 		s := x.fromHistory(func(o *spec.Op[In, Out]) bool { return o.Return < known }, b)
-		if !s.needsTooMany() {
-			s.runSafely(s.shrinkWithExcuses)
-		}
-		if s.shrunk {
-			out = append(out[:min(len(out), most-1)], x.buildWitness(s, sc))
+		if w := s.earliestWitness(sc); w != nil {
+			out = append(out[:min(len(out), most-1)], w)
 		}
 	}
 	slices.SortStableFunc(out, byTime)
 	markCascades(out)
 	return out
+}
+
+// earliestWitness returns the witness for a candidate of fromHistory, or nil if the
+// time runs out. If it would be too long, a conflict of the special decider replaces it.
+func (s *shrinker[S, In, Out]) earliestWitness(sc *timeline) *witness {
+	if s.x.special != nil && s.needsTooMany() {
+		past := *s.x
+		past.ops, past.at, past.needed = s.ops, spec.Pick(s.x.at, s.origin), nil
+		if conflicts := past.trySpecial(past.ops, s.budget).Conflicts; len(conflicts) > 0 {
+			if small, ok := past.fromConflict(conflicts[0], s.budget); ok && small.shrunk {
+				small.culprit = s.culprit
+				w := past.buildWitness(small, sc)
+				for n := range w.ops {
+					w.ops[n].at = s.origin[w.ops[n].at]
+				}
+				return w
+			}
+		}
+	}
+	if s.runSafely(s.shrinkWithExcuses); !s.shrunk {
+		return nil
+	}
+	return s.x.buildWitness(s, sc)
 }
 
 // markCascades marks each witness that has an operation in common with an

@@ -275,3 +275,22 @@ func BenchmarkKV(b *testing.B) {
 		})
 	}
 }
+
+// With equal pieces, each piece of a get can come from each append. The memory must not
+// grow with the product of gets, pieces and appends.
+func TestNeedsOfEqualPieces(t *testing.T) {
+	const appends, gets = 60, 200
+	var ops []kv.Op
+	for i := range int64(appends + gets) {
+		o := kv.Op{In: kv.In{Verb: kv.Append, Piece: "a"}, Call: 2 * i, Return: 2*i + 1}
+		if i >= appends {
+			o.In, o.Out = kv.In{Verb: kv.Get}, kv.Out{Value: strings.Repeat("a", appends)}
+		}
+		ops = append(ops, o)
+	}
+	for _, needs := range kv.Needs(ops)[appends:] {
+		if len(needs) != appends || cap(needs) > 2*appends {
+			t.Fatalf("a get needs %d operations, in room for %d; want %d", len(needs), cap(needs), appends)
+		}
+	}
+}

@@ -23,17 +23,33 @@ func Needs(ops []Op) [][]int32 {
 		return register.Needs(r.out)
 	}
 	needs := make([][]int32, len(ops))
-	visited := map[*split]int32{} // 1 + the last get
+	known := map[*split][]int32{}
 	for _, get := range spec.Where(ops, isAnsweredGet) {
-		for work := []*split{ix.split(ops[get].Out.Value)}; len(work) > 0; work = work[1:] {
-			if p := work[0]; p != nil && visited[p] != get+1 {
-				visited[p], needs[get], work = get+1, append(needs[get], p.last...), append(work, p.rest...)
-			}
+		p := ix.split(ops[get].Out.Value)
+		if known[p] == nil {
+			known[p] = p.setters(known)
 		}
-		slices.Sort(needs[get])
-		needs[get] = slices.Compact(needs[get])
+		needs[get] = known[p]
 	}
 	return needs
+}
+
+// setters returns the operations that can have set any piece, in ascending order.
+// `known` holds this result for some other strings.
+func (p *split) setters(known map[*split][]int32) []int32 {
+	var all []int32
+	visited := map[*split]bool{nil: true}
+	for work := []*split{p}; len(work) > 0; work = work[1:] {
+		switch p := work[0]; {
+		case visited[p]:
+		case known[p] != nil:
+			visited[p], all = true, append(all, known[p]...)
+		default:
+			visited[p], all, work = true, append(all, p.last...), append(work, p.rest...)
+		}
+	}
+	slices.Sort(all)
+	return slices.Clone(slices.Compact(all)) // equal pieces can have made it much longer
 }
 
 func isAnsweredGet(o *Op) bool { return o.In.Verb == Get && !o.Crashed }

@@ -38,17 +38,19 @@ func NeedSameValue[In, Out any](ops []Op[In, Out], takes func(In) bool, value fu
 // returns nil if it would have to add more than `most`.
 func WithNeeded(some []int32, needs func(int32) []int32, most int) (all []int32) {
 	in := map[int32]bool{}
-	add := func(ids []int32) {
-		for _, i := range ids {
-			if !in[i] {
-				in[i], all = true, append(all, i)
-			}
+	add := func(i int32) {
+		if !in[i] {
+			in[i], all = true, append(all, i)
 		}
 	}
-	add(some)
+	for _, i := range some {
+		add(i)
+	}
 	for n, given := 0, len(all); n < len(all); n++ {
-		if add(needs(all[n])); len(all) > given+most {
-			return nil
+		for _, i := range needs(all[n]) { // it can be the whole history
+			if add(i); len(all) > given+most {
+				return nil
+			}
 		}
 	}
 	slices.Sort(all)

@@ -107,3 +107,22 @@ func isLinearization(m spec.Model[int32, register.In, register.Out], ops []regis
 	}
 	return true
 }
+
+// The checker calls WithNeeded for each window of a history. So it must stop at its
+// limit, even if one operation needs all others.
+func TestWithNeededStopsEarly(t *testing.T) {
+	all := make([]int32, 100_000)
+	for i := range all {
+		all[i] = int32(i)
+	}
+	allocations := func(n int) float64 {
+		return testing.AllocsPerRun(3, func() {
+			if part := spec.WithNeeded(all[:2], func(int32) []int32 { return all[:n] }, 60); part != nil {
+				t.Errorf("got %d operations, want none", len(part))
+			}
+		})
+	}
+	if short, long := allocations(100), allocations(len(all)); long > 2*short {
+		t.Errorf("%v allocations in a long history, %v in a short one", long, short)
+	}
+}
