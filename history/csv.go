@@ -171,7 +171,7 @@ func (r returnsAsNewlines) Read(b []byte) (int, error) {
 
 // splitRow converts the cells of a row to members. Empty cells are left out.
 func (d *decoder) splitRow(columns []*column, cells []string) {
-	d.members, d.compact = d.members[:0], d.compact[:0]
+	d.begin()
 	for i, cell := range cells {
 		if cell == "" {
 			continue

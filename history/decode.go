@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
+	"time"
 )
 
 // decoder turns the records of a file into events. To avoid an allocation for each
@@ -104,7 +106,7 @@ func (d *decoder) decodeObject(b []byte) (*record, *ParseError) {
 
 // decodeMembers fills in d.record. If there is an error, name is the field that is wrong.
 func (d *decoder) decodeMembers(likeJournal bool) (name string, err error) {
-	r := d.begin()
+	r := &d.record
 	if d.heals && isAttached(d.members) {
 		r.fault, err = parseAttached(d.members)
 		return "fault", err
@@ -120,21 +122,20 @@ func (d *decoder) decodeMembers(likeJournal bool) (name string, err error) {
 
 const journaled = fieldIndex | fieldTime | fieldProcess | fieldType | fieldF | fieldValue
 
-// begin prepares the record for its fields.
-func (d *decoder) begin() *record {
-	r := &d.record
-	*r = record{}
+// begin prepares for the members of the next record.
+func (d *decoder) begin() {
+	d.record, d.members, d.compact = record{}, d.members[:0], d.compact[:0]
 	if d.names.describeCalls() {
 		d.call = callRecord{}
-		r.call = &d.call
+		d.record.call = &d.call
 	}
-	return r
 }
 
 // split finds the members of the JSON object with which b begins, and returns its end.
 // ok is false if there is no such object, and also for rare objects that splitOdd accepts.
 func (d *decoder) split(b []byte) (end int, ok bool) {
-	d.members, d.compact = d.members[:0], d.compact[:0]
+	d.begin()
+	direct := d.record.call == nil && !d.heals // the others need all their members
 	for i, at := 0, 0; ; at++ {
 		s := d.expected(at, b[i:])
 		if s == nil {
@@ -144,8 +145,16 @@ func (d *decoder) split(b []byte) (end int, ok bool) {
 			if s = d.parseName(at, b[i:]); s == nil {
 				return 0, false
 			}
+			if direct && d.heals {
+				return d.split(b)
+			}
 		}
-		i += len(s.lead)
+		if i += len(s.lead); direct {
+			if size := d.setPlain(s.f, b[i:]); size > 0 {
+				i += size
+				continue
+			}
+		}
 		if size, natural := plainValue(b[i:]); size > 0 {
 			d.addMember(s.column, b[i:i+size], natural, false)
 			i += size
@@ -161,9 +170,51 @@ func (d *decoder) split(b []byte) (end int, ok bool) {
 			d.compact = appendCompact(d.compact, v)
 			v = d.compact[start:]
 		}
-		d.addMember(s.column, v, -1, k.odd)
+		if r := &d.record; direct && s.f&^r.seen == fieldValue && v[0] == '[' {
+			r.Value, r.odd, r.seen, r.has = v, k.odd, r.seen|fieldValue, r.has|fieldValue
+		} else {
+			d.addMember(s.column, v, -1, k.odd)
+		}
 		i = end
 	}
+}
+
+// setPlain is a faster setField for a value that needs no conversion. It returns the length
+// of this value, with which b begins, or 0 if it has done nothing.
+func (d *decoder) setPlain(f field, b []byte) (size int) {
+	switch r := &d.record; f &^ r.seen {
+	case fieldIndex, fieldTime, fieldProcess:
+		var n int64
+		switch n, size = leadingNatural(b); {
+		case n < 0 || size == len(b) || b[size] != ',' && b[size] != '}':
+			return 0
+		case f == fieldIndex:
+			r.Index = int(n)
+		case f == fieldTime && (d.names == nil || !d.names.seconds):
+			r.Time = time.Duration(n)
+		case f == fieldProcess && n <= math.MaxInt32:
+			r.Process = int(n)
+		default:
+			return 0
+		}
+	case fieldType:
+		if len(b) > 8 && string(b[:8]) == `"invoke"` {
+			r.Kind, size = Invoke, 8
+		} else if len(b) > 4 && string(b[:4]) == `"ok"` {
+			r.Kind, size = OK, 4
+		} else {
+			return 0
+		}
+	case fieldF:
+		if size, _ = plainValue(b); size <= 2 || b[0] != '"' || b[1] == ':' || len(d.rename) > 0 {
+			return 0
+		}
+		r.F = d.internString(b[1 : size-1])
+	default:
+		return 0
+	}
+	d.record.seen, d.record.has = d.record.seen|f, d.record.has|f
+	return size
 }
 
 // plainValue returns the length of the value with which b begins, if it is a natural number
@@ -218,8 +269,8 @@ func (d *decoder) splitOdd(b []byte) *ParseError {
 	if err := json.Unmarshal(b, &raw); err != nil {
 		return jsonError(b, err)
 	}
-	d.members, d.compact = d.members[:0], appendCompact(d.compact[:0], raw)
-	if d.compact[0] != '{' {
+	d.begin()
+	if d.compact = appendCompact(d.compact, raw); d.compact[0] != '{' {
 		return &ParseError{Col: 1, Msg: fmt.Sprintf("got %.20s, want an object with type, process, f and value", d.compact)}
 	}
 	eachMember(d.compact, func(name string, v json.RawMessage) error {

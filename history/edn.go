@@ -110,7 +110,8 @@ func (r *ednReader) readPart(closing byte) byte {
 
 // splitMap converts the entries of an operation map to members.
 func (r *ednReader) splitMap() {
-	r.d.members, r.ends = r.d.members[:0], r.ends[:0]
+	r.d.begin()
+	r.ends = r.ends[:0]
 	for r.at++; ; r.ends = append(r.ends, r.at) {
 		c := r.readName(len(r.ends))
 		if c == nil {

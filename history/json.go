@@ -11,18 +11,22 @@ import (
 func (s *historyBuilder) readLines(r io.Reader, ignore ignoredFields) error {
 	in, d := newInput(r, &s.read), s.decoder(ignore)
 	for in.skipBlanks() {
-		line, _, whole := bytes.Cut(in.rest, []byte("\n"))
+		end := bytes.IndexByte(in.rest, '\n')
+		whole := end >= 0
 		if !whole && in.more() {
 			continue
 		}
 		if !whole && in.ended("") != nil {
 			return in.ended("")
 		}
-		size := len(line)
-		for isBlank(line[size-1]) {
+		size := end
+		if !whole {
+			size = len(in.rest)
+		}
+		for isBlank(in.rest[size-1]) {
 			size--
 		}
-		r, wrong := d.decodeLine(line[:size])
+		r, wrong := d.decodeLine(in.rest[:size])
 		if wrong != nil {
 			if wrong.Truncated = wrong.Truncated && !whole; wrong.Truncated {
 				wrong.Msg = "the last line is cut off: " + wrong.Msg
@@ -33,7 +37,7 @@ func (s *historyBuilder) readLines(r io.Reader, ignore ignoredFields) error {
 		if err := s.add(r); err != nil || !whole {
 			return err
 		}
-		in.skipLine(len(line) + 1)
+		in.skipLine(end + 1)
 	}
 	return in.ended("")
 }

@@ -86,10 +86,11 @@ type valueStore struct {
 	chunk  []byte
 	size   int64
 	recent []json.RawMessage // by hash
+	tags   []byte            // more bits of the hash, which save most comparisons
 	seed   maphash.Seed
 }
 
-const chunkSize, maxShared = 64 << 10, 64
+const chunkSize, maxShared, recentValues = 64 << 10, 64, 1 << 14
 
 func (s *valueStore) keep(v []byte) json.RawMessage {
 	if isNull(v) {
@@ -99,11 +100,12 @@ func (s *valueStore) keep(v []byte) json.RawMessage {
 		return s.copyOf(v)
 	}
 	if s.recent == nil {
-		s.recent, s.seed = make([]json.RawMessage, 1<<14), maphash.MakeSeed()
+		s.recent, s.tags, s.seed = make([]json.RawMessage, recentValues), make([]byte, recentValues), maphash.MakeSeed()
 	}
-	recent := &s.recent[maphash.Bytes(s.seed, v)%uint64(len(s.recent))]
-	if !bytes.Equal(*recent, v) {
-		*recent = s.copyOf(v)
+	hash := maphash.Bytes(s.seed, v)
+	recent, tag := &s.recent[hash%recentValues], &s.tags[hash%recentValues]
+	if *tag != byte(hash>>56) || !bytes.Equal(*recent, v) {
+		*recent, *tag = s.copyOf(v), byte(hash>>56)
 	}
 	return *recent
 }

@@ -40,28 +40,32 @@ func NewTable(h *History) (*Table, error) {
 	if h.sealed() {
 		return h.Table, nil
 	}
-	t := &Table{h: h, keyed: Keyed(h), calls: make([]span, 0, h.likelyCalls())}
+	t := &Table{h: h, keyed: Keyed(h)}
 	if !t.keyed { // otherwise all operations have a key
 		if err := CheckKeys(h); err != nil {
 			return nil, err
 		}
 		t.Keys = []string{""}
 	}
-	of, numbers := make([]int32, 0, h.likelyCalls()), map[string]int32{} // of has the key of each call
+	of := t.countCalls()
+	t.calls = make([]span, len(of))
+	next := slices.Clone(t.first)
+	var places byProcess[int32] // of the call in flight
 	err := h.pairUp(func(call, at int, p Pair) error {
+		place, key := places.of(p.Invoke.Process), of[call]
 		if p.Complete == nil {
-			t.calls, of = append(t.calls, span{int32(at), -1}), append(of, t.keyNumber(p.Invoke, numbers))
-		} else if key := t.otherKey(p.Complete, t.Keys[of[call]]); key != nil {
-			return p.Complete.malformed("key: %.60s, but event %d invoked this operation on %.60s", key, p.Invoke.Index, t.Keys[of[call]])
+			*place, t.calls[next[key]] = next[key], span{int32(at), -1}
+			next[key]++
+		} else if other := t.otherKey(p.Complete, t.Keys[key]); other != nil {
+			return p.Complete.malformed("key: %.60s, but event %d invoked this operation on %.60s", other, p.Invoke.Index, t.Keys[key])
 		} else {
-			t.calls[call].complete = int32(at)
+			t.calls[*place].complete = int32(at)
 		}
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	t.groupByKey(of)
 	return t, nil
 }
 
@@ -92,9 +96,14 @@ func (t *Table) keyNumber(e *Event, at map[string]int32) int32 {
 	return n
 }
 
-// groupByKey sorts the calls by key with a counting sort, in place. The calls of one
-// key keep their order.
-func (t *Table) groupByKey(of []int32) {
+// countCalls sets Keys and first, and returns the key of each call.
+func (t *Table) countCalls() (of []int32) {
+	of, numbers := make([]int32, 0, t.h.likelyCalls()), map[string]int32{}
+	for i := range t.h.Events {
+		if e := &t.h.Events[i]; e.Kind == Invoke && e.Process != Nemesis {
+			of = append(of, t.keyNumber(e, numbers))
+		}
+	}
 	t.first = make([]int32, len(t.Keys)+1)
 	for _, k := range of {
 		t.first[k+1]++
@@ -102,16 +111,7 @@ func (t *Table) groupByKey(of []int32) {
 	for k := range t.Keys {
 		t.first[k+1] += t.first[k]
 	}
-	next, to := slices.Clone(t.first), of
-	for i, k := range of {
-		to[i] = next[k]
-		next[k]++
-	}
-	for i := range to {
-		for j := to[i]; int(j) != i; j = to[i] {
-			t.calls[i], t.calls[j], to[i], to[j] = t.calls[j], t.calls[i], to[j], j
-		}
-	}
+	return of
 }
 
 // Len returns the number of calls on a key.

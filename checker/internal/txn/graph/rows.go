@@ -1,5 +1,7 @@
 package graph
 
+import "github.com/capstan-dev/capstan/internal/memory"
+
 // Rows stores many lists in one slice. The lists are numbered from 0.
 type Rows[T any] struct {
 	start []int32 // by list: its position in all; the last entry is len(all)
@@ -14,7 +16,7 @@ func NewRows[T any](n int, each func(add func(row int32, value T))) Rows[T] {
 	for i := 2; i < len(start); i++ {
 		start[i] += start[i-1]
 	}
-	all := make([]T, start[n+1])
+	all := memory.Large[T](int(start[n+1]), int(start[n+1]))
 	each(func(row int32, value T) {
 		all[start[row+1]] = value
 		start[row+1]++

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/memory"
 )
 
 // Open reads the transactions of a file, or of a run directory. If there is an error,
@@ -60,7 +61,7 @@ func Stream(f *history.File, sets bool, ignore ...string) *Log {
 
 // reserve makes room for the entries of a whole file, of which a share has been read.
 func reserve[T any](some []T, share float64) []T {
-	return append(make([]T, 0, int(float64(len(some))/share*1.1)), some...)
+	return append(memory.Large[T](0, int(float64(len(some))/share*1.1)), some...)
 }
 
 // FromHistory returns the log of a history. The value of each operation must be

@@ -6,6 +6,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/txn/decide"
 	"github.com/capstan-dev/capstan/checker/internal/txn/infer"
 	"github.com/capstan-dev/capstan/checker/internal/txn/txnlog"
+	"github.com/capstan-dev/capstan/internal/memory"
 )
 
 // decideInput returns the input for decide.Decide: which transaction wrote each
@@ -16,7 +17,7 @@ import (
 func (w *inference) decideInput() decide.History {
 	h := decide.History{Txns: len(w.log.Txns), Keys: len(w.log.Keys)}
 	happened, reads := w.committedTxns()
-	h.Versions, h.Reads = make([]decide.Version, 0, len(w.versions)), make([]decide.Read, 0, reads)
+	h.Versions, h.Reads = memory.Large[decide.Version](0, len(w.versions)), memory.Large[decide.Read](0, reads)
 	number := slices.Repeat([]int32{infer.None}, len(w.versions)) // by slot: its position in h.Versions
 	addVersion := func(slot int32, v decide.Version) {
 		number[slot], h.Versions = int32(len(h.Versions)), append(h.Versions, v)

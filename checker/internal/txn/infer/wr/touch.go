@@ -7,6 +7,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/txn/infer"
 	"github.com/capstan-dev/capstan/checker/internal/txn/txnlog"
 	"github.com/capstan-dev/capstan/checker/isolation"
+	"github.com/capstan-dev/capstan/internal/memory"
 )
 
 // version is one value that a register had.
@@ -54,7 +55,7 @@ func (x touch) lastMop() int32 { return max(x.read, x.write) }
 
 // indexLog finds all versions, and how each transaction used each key.
 func indexLog(l *txnlog.Log) (*logIndex, error) {
-	t := &logIndex{log: l, touches: make([]touch, 0, len(l.Mops))}
+	t := &logIndex{log: l, touches: memory.Large[touch](0, len(l.Mops))}
 	t.numberVersions()
 	type use struct{ txn, touch, mop int32 }
 	latest := slices.Repeat([]use{{txn: infer.None}}, len(l.Keys))
@@ -95,7 +96,7 @@ func indexLog(l *txnlog.Log) (*logIndex, error) {
 // numberVersions gives a slot to each value that was read or written.
 func (t *logIndex) numberVersions() {
 	index, unwritten := infer.NewValueIndex(t.log), version{writer: infer.None, mop: infer.None}
-	t.slots, t.versions = make([]int32, len(t.log.Mops)), make([]version, 0, len(t.log.Keys)+index.Writes)
+	t.slots, t.versions = memory.Large[int32](len(t.log.Mops), len(t.log.Mops)), memory.Large[version](0, len(t.log.Keys)+index.Writes)
 	for range t.log.Keys {
 		t.versions = append(t.versions, unwritten)
 	}

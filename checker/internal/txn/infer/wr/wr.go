@@ -20,6 +20,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/txn/infer"
 	"github.com/capstan-dev/capstan/checker/internal/txn/txnlog"
 	"github.com/capstan-dev/capstan/checker/isolation"
+	"github.com/capstan-dev/capstan/internal/memory"
 )
 
 // Options contains further assumptions about registers. Two assumptions always
@@ -85,7 +86,7 @@ func (w *inference) groupByKey() *graph.Rows[int32] {
 }
 
 func (w *inference) dependencies() infer.Dependencies {
-	e := &edgeBuilder{versionOrder: w.newVersionOrder(), edges: make([]graph.Edge, 0, len(w.touches))}
+	e := &edgeBuilder{versionOrder: w.newVersionOrder(), edges: memory.Large[graph.Edge](0, len(w.touches))}
 	for key := range int32(len(w.log.Keys)) {
 		e.keyEdges(key)
 	}
