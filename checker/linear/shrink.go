@@ -104,16 +104,6 @@ func (x *object[S, In, Out]) fromHistory(suspect func(*spec.Op[In, Out]) bool, b
 	return s
 }
 
-// needsTooMany reports whether the culprit alone needs more operations than can be shown.
-func (s *shrinker[S, In, Out]) needsTooMany() bool {
-	if s.x.relax != nil {
-		return false
-	}
-	needs := s.x.needs(s.ops)
-	culprit := spec.Where(s.ops, func(o *spec.Op[In, Out]) bool { return o.Return == s.culprit })
-	return spec.WithNeeded(culprit, func(i int32) []int32 { return needs[i] }, maxNeeded) == nil
-}
-
 // maxNeeded is the maximum number of operations that are added to a conflict
 // because its operations need them.
 const maxNeeded = 300

@@ -28,6 +28,14 @@ type witness struct {
 // completedAt returns the time when the history became illegal.
 func (w *witness) completedAt() time.Duration { return w.culprit.Complete.Time }
 
+func (w *witness) includes(other *witness) bool {
+	mine := map[*history.Event]bool{}
+	for _, o := range w.ops {
+		mine[o.pair.Invoke] = true
+	}
+	return !slices.ContainsFunc(other.ops, func(o shownOp) bool { return !mine[o.pair.Invoke] })
+}
+
 // showOp returns an operation in the form in which it is displayed.
 func (x *object[S, In, Out]) showOp(i int32, o spec.Op[In, Out]) shownOp {
 	s := showCall(x.calls.callAt(int(x.at[i])))
@@ -77,7 +85,8 @@ func (x *object[S, In, Out]) buildWitnesses(d decision, sc *timeline, b spec.Bud
 		out = append(out, x.buildWitness(s, sc))
 	} else if x.isIllegal(x.until(x.ops, known-1), b) { // the special deciders need not find the earliest violation
 		s := x.fromHistory(func(o *spec.Op[In, Out]) bool { return o.Return < known }, b)
-		if w := s.earliestWitness(sc); w != nil {
+		// If it only adds operations to the first witness, this one says the same more clearly.
+		if w := s.earliestWitness(sc); w != nil && !w.includes(slices.MinFunc(out, byTime)) {
 			out = append(out[:min(len(out), most-1)], w)
 		}
 	}
@@ -87,9 +96,9 @@ func (x *object[S, In, Out]) buildWitnesses(d decision, sc *timeline, b spec.Bud
 }
 
 // earliestWitness returns the witness for a candidate of fromHistory, or nil if the
-// time runs out. If it would be too long, a conflict of the special decider replaces it.
+// time runs out. It prefers a conflict of the special decider, which has an explanation.
 func (s *shrinker[S, In, Out]) earliestWitness(sc *timeline) *witness {
-	if s.x.special != nil && s.needsTooMany() {
+	if s.x.special != nil {
 		past := *s.x
 		past.ops, past.at, past.needed = s.ops, spec.Pick(s.x.at, s.origin), nil
 		if conflicts := past.trySpecial(past.ops, s.budget).Conflicts; len(conflicts) > 0 {
