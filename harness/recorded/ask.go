@@ -144,7 +144,8 @@ func (a *asker) lostValues() error {
 }
 
 // readElsewhere returns an error if nobody changed a key that was read, but somebody
-// changed a key that differs only in its form, like 1 and "1".
+// changed a key that differs only in its form, like 1 and "1". If two keys that were
+// changed differ in this way, like "1.1" and "1.10", the form is part of the name.
 func (a *asker) readElsewhere() error {
 	if !slices.Contains([]string{"register", "cas-register", "number", "kv"}, a.m.Name) || len(a.t.Keys) < 2 {
 		return nil
@@ -152,15 +153,17 @@ func (a *asker) readElsewhere() error {
 	changes := map[string]*history.Event{} // by jsonvalue.Plain of the key
 	var only []int                         // the keys that were only read
 	for key, name := range a.t.Keys {
-		read := true
-		for n := range a.t.Len(key) {
-			if p := a.t.Pair(key, n); !returnsValues(p.F()) {
-				read, changes[jsonvalue.Plain(name)] = false, p.Invoke
-				break
-			}
+		n := 0
+		for n < a.t.Len(key) && returnsValues(a.t.Pair(key, n).F()) {
+			n++
 		}
-		if read {
+		switch plain := jsonvalue.Plain(name); {
+		case n == a.t.Len(key):
 			only = append(only, key)
+		case changes[plain] != nil:
+			return nil
+		default:
+			changes[plain] = a.t.Pair(key, n).Invoke
 		}
 	}
 	for _, key := range only {
@@ -238,13 +241,8 @@ func (a *asker) beforeItsWrite() error {
 		return nil
 	}
 	for _, u := range a.unexplained() {
-		for key, name := range a.t.Keys {
-			for n := range a.t.Len(key) {
-				w := a.t.Pair(key, n)
-				if name == u.key && w.F() == "write" && w.Process() != u.Process && string(a.t.Value(key, w.Invoke)) == u.value {
-					return &history.MalformedError{Event: *u.Event, Msg: fmt.Sprintf("time: %.60s was read before it was written in line %d; want times of one clock", u.value, w.Invoke.Line)}
-				}
-			}
+		if w := u.later; w != nil && w.F == "write" && w.Process != u.Process {
+			return &history.MalformedError{Event: *u.Event, Msg: fmt.Sprintf("time: %.60s was read before it was written in line %d; want times of one clock", u.value, w.Line)}
 		}
 	}
 	return nil
@@ -283,6 +281,7 @@ type unexplained struct {
 	*history.Event
 	key   string
 	value string
+	later *history.Event // the first invocation with this value, or nil
 }
 
 // findUnexplained returns the answers that no earlier operation explains.
@@ -308,8 +307,10 @@ func (a *asker) findUnexplained() (out []unexplained) {
 			p := a.t.Pair(key, n)
 			_, end := a.t.Interval(key, n)
 			use := func(v string) {
-				if begin, given := first[v]; !given || begin > end {
-					out = append(out, unexplained{p.Complete, name, v})
+				if begin, given := first[v]; !given {
+					out = append(out, unexplained{p.Complete, name, v, nil})
+				} else if begin > end {
+					out = append(out, unexplained{p.Complete, name, v, &a.h.Events[begin]})
 				}
 			}
 			if p.Outcome() != history.OK {

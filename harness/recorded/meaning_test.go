@@ -306,6 +306,9 @@ func TestMeaning(t *testing.T) {
 		{"a key in capital letters", `
 {"client":"p","op":"write","key":"ab","value":1,"start":1,"end":2,"status":"ok"}
 {"client":"q","op":"read","key":"AB","value":1,"start":3,"end":4,"status":"ok"}`, recorded.Options{}, "unknown", "want the same form of a key"},
+		{"keys that are numbers and Base64", "client,op,key,value,start,end,status\nkim,write,3781,1,1,2,ok\nlee,read,2601,,3,4,ok\n", recorded.Options{}, "valid", ""},
+		{"values that are numbers and Base64", "client,op,value,start,end,status\nkim,write,3781,1,2,ok\nlee,read,2601,3,4,ok\n", recorded.Options{}, "invalid", "nothing ever wrote"},
+		{"keys whose form matters", "client,op,key,value,start,end,status\nkim,write,1.1,1,1,2,ok\nkim,write,1.10,2,3,4,ok\nkim,write,2.1,3,5,6,ok\nlee,read,2.10,,7,8,ok\n", recorded.Options{}, "valid", ""},
 		{"keys in the values", "client,op,value,start,end,status\nkim,write,a=1,1,2,ok\nkim,write,b=1,3,4,ok\nlee,read,a=1,5,6,ok\n", recorded.Options{}, "unknown", "want the key in the field key"},
 		{"keys in the members of the values", `
 {"client":"p","op":"write","value":{"key":"a","value":1},"start":1,"end":2,"status":"ok"}

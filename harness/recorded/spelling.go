@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
@@ -21,7 +20,6 @@ func otherSpelling(m Model, t *history.Table) (err error) {
 	if !slices.Contains(models, m.Name) {
 		return nil
 	}
-	type place struct{ key, value string }
 	eachGiven := func(key int, use func(v string, e *history.Event)) {
 		for n := range t.Len(key) {
 			if e := t.Pair(key, n).Invoke; !returnsValues(e.F) {
@@ -29,18 +27,25 @@ func otherSpelling(m Model, t *history.Table) (err error) {
 			}
 		}
 	}
-	given := sync.OnceValue(func() map[place]*history.Event { // by jsonvalue.Plain
-		all := map[place]*history.Event{}
-		for key, name := range t.Keys {
-			plain := jsonvalue.Plain(name)
-			eachGiven(key, func(v string, e *history.Event) {
-				for _, form := range jsonvalue.PlainForms(v) {
-					all[place{plain, form}] = e
-				}
-			})
+	alike := map[string][]int{} // the keys, by jsonvalue.Plain
+	for key, name := range t.Keys {
+		plain := jsonvalue.Plain(name)
+		alike[plain] = append(alike[plain], key)
+	}
+	forms := map[string]map[string]*history.Event{} // by the plain key and value
+	given := func(key string) map[string]*history.Event {
+		if forms[key] == nil {
+			forms[key] = map[string]*history.Event{}
+			for _, other := range alike[key] {
+				eachGiven(other, func(v string, e *history.Event) {
+					for _, form := range jsonvalue.PlainForms(v) {
+						forms[key][form] = e
+					}
+				})
+			}
 		}
-		return all
-	})
+		return forms[key]
+	}
 	exact, one := map[string]bool{}, holdsOne(m.Name)
 	for key, name := range t.Keys {
 		clear(exact)
@@ -62,7 +67,7 @@ func otherSpelling(m Model, t *history.Table) (err error) {
 				if err != nil || exact[v] {
 					return
 				}
-				e := given()[place{jsonvalue.Plain(name), jsonvalue.Plain(v)}]
+				e := given(jsonvalue.Plain(name))[jsonvalue.Plain(v)]
 				if e == nil {
 					eachGiven(key, func(given string, whole *history.Event) {
 						if contains(v, given) {

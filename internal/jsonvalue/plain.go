@@ -25,6 +25,9 @@ var (
 // and letters that an encoding has lost. It is too coarse to compare values, and only finds the
 // probable origin of a value that nobody wrote.
 func Plain(v string) string {
+	if digits := strings.Trim(v, `"`); strings.Trim(digits, "0123456789") == "" { // many numbers are also valid Base64
+		return strings.TrimLeft(digits, "0")
+	}
 	text := v
 	for inner := ""; strings.HasPrefix(text, `"`) && json.Unmarshal([]byte(text), &inner) == nil; {
 		text = inner
