@@ -340,3 +340,26 @@ func TestEarliestWitnessOfALongList(t *testing.T) {
 		t.Errorf("the first witness has the events %v, want a few up to %d", events, want)
 	}
 }
+
+// Crashed writes of a few values make the search too hard, and each window needs all of
+// them. But the initial value was there only once.
+func TestInitialValueAmongRepeatedValues(t *testing.T) {
+	h := &history.History{}
+	call := func(f string, v any, end history.Kind) {
+		for _, kind := range []history.Kind{history.Invoke, end} {
+			h.Events = append(h.Events, history.Event{Index: len(h.Events), Time: time.Duration(len(h.Events)), Process: len(h.Events) / 2, Kind: kind, F: f, Value: raw(fmt.Sprint(v))})
+		}
+	}
+	call("write", 0, history.OK)
+	for n := range 400 {
+		call("cas", fmt.Sprintf("[%d,%d]", n%7, n/7%7), history.Info)
+		if n%4 == 0 {
+			call("write", n%3, history.Info)
+			call("read", n%3, history.OK)
+		}
+	}
+	call("read", "null", history.OK)
+	if res := check(t, "cas-register", linear.Options{Timeout: time.Minute}, h); res.Verdict != checker.Invalid || !strings.Contains(res.Reason, "initial value") {
+		t.Errorf("%s: %s", res.Verdict, res.Reason)
+	}
+}

@@ -55,6 +55,8 @@ type object[S, In, Out any] struct {
 	// is its name.
 	special func([]spec.Op[In, Out], spec.Budget) spec.Finding[Out]
 	named   string
+	// refute is nil, or finds some conflicts in ops even if `special` does not apply.
+	refute func(spec.Budget) []spec.Conflict
 	// The function `needs` returns, for each operation, the others without
 	// which it may look wrong. For example, a read needs the write of its
 	// value.
@@ -146,7 +148,12 @@ func (x *object[S, In, Out]) decide(b spec.Budget, second *atomic.Int64) decisio
 		}
 		d = x.decideBySearch(b)
 		if d.why == spec.OutOfSteps && b.Steps == firstSteps {
-			if c, ok := x.findViolationInWindows(b); ok {
+			if x.refute != nil && passed != "" {
+				d.conflicts = x.refute(b)
+			}
+			if len(d.conflicts) > 0 {
+				d = decision{outcome: spec.Illegal, decider: x.named, conflicts: d.conflicts}
+			} else if c, ok := x.findViolationInWindows(b); ok {
 				d = decision{outcome: spec.Illegal, decider: "windows", conflicts: []spec.Conflict{c}}
 			}
 		}

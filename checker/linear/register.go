@@ -53,7 +53,8 @@ func openRegister(withCAS bool) func(*keyCalls) (problem, error) {
 				}
 				return f
 			},
-			needs: register.Needs,
+			refute: func(b spec.Budget) []spec.Conflict { return k.spare.register.Refute(ops, init, n, b) },
+			needs:  register.Needs,
 			reduce: func(x *registerObject, ops []registerOp) reduction[register.In, register.Out] {
 				return reduceRegister(k.o, ops, init, n)
 			},

@@ -49,6 +49,36 @@ func (d *Decider) Decide(ops []Op, init int32, values int, b spec.Budget) spec.F
 	return v.Finding
 }
 
+// Refute looks for conflicts in a history to which Decide does not apply. It ignores
+// what the operations found if this value was set several times. So a history without
+// such conflicts may still be illegal.
+func (d *Decider) Refute(ops []Op, init int32, values int, b spec.Budget) []spec.Conflict {
+	sets := map[int32]int{init: 1}
+	for i := range ops {
+		if v, writes := WrittenValue(&ops[i]); writes {
+			sets[v]++
+		}
+	}
+	certain := slices.Clone(ops)
+	for i := range ops {
+		v, _ := RequiredValue(&ops[i])
+		if _, writes := WrittenValue(&ops[i]); writes && sets[v] > 1 {
+			certain[i] = Blind(ops[i])
+		} else if sets[v] > 1 {
+			certain[i] = Op{In: In{Verb: Read}, Call: ops[i].Call, Return: spec.Never, Crashed: true}
+		}
+	}
+	conflicts := d.Decide(certain, init, values, b).Conflicts
+	for n, c := range conflicts {
+		for _, i := range c.Ops {
+			if certain[i].In.Verb != ops[i].In.Verb {
+				conflicts[n].Blind = append(conflicts[n].Blind, i)
+			}
+		}
+	}
+	return conflicts
+}
+
 // verdict is a finding without conflicts, and what they can be made of.
 type verdict struct {
 	spec.Finding[Out]

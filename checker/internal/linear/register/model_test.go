@@ -127,3 +127,21 @@ func TestDiffer(t *testing.T) {
 		})
 	}
 }
+
+func TestRefuteWithRepeatedValues(t *testing.T) {
+	s, r := subject(t, mix{reads: 3, writes: 4, opaque: true, told: true, repeat: .5}), rand.New(rand.NewPCG(1, 2))
+	refuted := 0
+	for range spectest.Histories(t) {
+		ops := s.Random(r)
+		if register.Decide(ops, 0, values, spec.Budget{}).Outcome != spec.Inapplicable {
+			continue
+		}
+		conflicts := new(register.Decider).Refute(ops, 0, values, spec.Budget{})
+		if refuted += len(conflicts); len(conflicts) > 0 && spectest.Brute(s.Model, ops) {
+			t.Fatalf("refuted a legal history:\n%s", spectest.Format(ops))
+		}
+	}
+	if refuted == 0 {
+		t.Error("refuted no history")
+	}
+}
