@@ -335,7 +335,7 @@ func (in *Input) buildReport(c *classifier) Report {
 	for _, m := range names {
 		switch {
 		case c.states[m] == refuted:
-		case c.states[m] == holds && r.Ambiguous == 0:
+		case c.states[m] == holds && (r.Ambiguous == 0 || c.o.Linearizable == "valid"):
 			r.NotRefuted = append(r.NotRefuted, m)
 		default:
 			r.Undecided = append(r.Undecided, Undecided{m, c.explainModel(m)})

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +15,8 @@ import (
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/number"
 )
+
+const onlyLinearizable = "only a check of linearizability has a certificate; use --model txn for transactions, and --model grow-set for sets"
 
 // withCertificates runs a check. If file is not empty, the check writes its
 // certificates to this file.
@@ -33,6 +36,9 @@ func (a *app) withCertificates(file string, histories []string, o recorded.Optio
 	err = check(o)
 	if werr := errors.Join(w.Flush(), f.Close()); werr != nil {
 		return withCode(exitData, fmt.Errorf("write certificate: %w", werr))
+	}
+	if info, serr := os.Stat(file); err == nil && serr == nil && info.Mode().IsRegular() && info.Size() == 0 {
+		fmt.Fprintf(a.err, "note: %s is empty: %s\n", file, onlyLinearizable)
 	}
 	return err
 }
@@ -79,6 +85,9 @@ func (a *app) verify(ctx context.Context, path, certificate string, o recorded.O
 	m, options, h, err := o.Prepare(in)
 	if err != nil {
 		return withCode(exitData, err)
+	}
+	if !slices.Contains(linear.Models(), m.Name) {
+		return withCode(exitData, fmt.Errorf("verify %s as %s: %s", path, m.Name, onlyLinearizable))
 	}
 	f, err := os.Open(certificate)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/capstan-dev/capstan/checker"
+	"github.com/capstan-dev/capstan/checker/consistency"
 	"github.com/capstan-dev/capstan/checker/linear"
 	"github.com/capstan-dev/capstan/checker/txn"
 	"github.com/capstan-dev/capstan/history"
@@ -237,7 +238,7 @@ func (a *asker) keyInValue() error {
 // beforeItsWrite returns an error if a value was read before another client wrote it. No
 // system can do this, but times of several clocks look like this.
 func (a *asker) beforeItsWrite() error {
-	if !strings.HasSuffix(a.m.Name, "register") || a.h.Timeless() {
+	if !strings.HasSuffix(a.m.Name, "register") || a.h.Timeless() || slices.Contains(consistency.Models(), a.o.Consistency) { // these use no times
 		return nil
 	}
 	for _, u := range a.unexplained() {

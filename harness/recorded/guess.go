@@ -65,7 +65,8 @@ func guessModel(s *operations.Survey) (Model, error) {
 	all := Models()
 	var fit []Model
 	for _, m := range all {
-		if !m.neverGuessed && m.form().Fits(s) {
+		named := slices.ContainsFunc(s.Ops, func(o *operations.Seen) bool { return o.Name == m.Name && o.Name != "txn" }) // all transactions are named txn
+		if (named || !m.neverGuessed) && m.form().Fits(s) {
 			fit = append(fit, m)
 		}
 	}

@@ -223,6 +223,10 @@ func (o Options) judgeLog(ctx context.Context, path string, l *txn.Log, readErr 
 			return unjudgedResult(path, readErr, err)
 		}
 	}
+	const longWitness = 16 // events
+	if !o.Shrink && len(result.Anomalies) > 0 && len(result.Anomalies[0].Events) > longWitness {
+		o.note("%s: the witness is long; --shrink looks for a shorter one", path)
+	}
 	results := append([]checker.Result{result}, incompleteResult(readErr, l.Events)...)
 	res = reports.Summarize(results, &history.History{})
 	res.Operations.OK, res.Operations.Fail, res.Operations.Info = l.Outcomes()

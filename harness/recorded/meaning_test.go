@@ -309,6 +309,11 @@ func TestMeaning(t *testing.T) {
 		{"keys that are numbers and Base64", "client,op,key,value,start,end,status\nkim,write,3781,1,1,2,ok\nlee,read,2601,,3,4,ok\n", recorded.Options{}, "valid", ""},
 		{"values that are numbers and Base64", "client,op,value,start,end,status\nkim,write,3781,1,2,ok\nlee,read,2601,3,4,ok\n", recorded.Options{}, "invalid", "nothing ever wrote"},
 		{"keys whose form matters", "client,op,key,value,start,end,status\nkim,write,1.1,1,1,2,ok\nkim,write,1.10,2,3,4,ok\nkim,write,2.1,3,5,6,ok\nlee,read,2.10,,7,8,ok\n", recorded.Options{}, "valid", ""},
+		{"a linearizable history whose values repeat", "client,op,value,start,end,status\nkim,write,1,1,2,ok\nkim,delete,,3,4,ok\nkim,read,,5,6,ok\n", recorded.Options{Consistency: "sequential"}, "valid", ""},
+		{"a stale history whose values repeat", "client,op,value,start,end,status\nkim,write,1,1,2,ok\nkim,write,1,3,4,ok\nkim,write,2,5,6,ok\nlee,read,1,7,8,ok\n", recorded.Options{Consistency: "sequential"}, "unknown", "more than one"},
+		{"a read before its write, where times do not matter", "client,op,value,start,end,status\nkim,read,1,1,2,ok\nkim,write,2,3,4,ok\nlee,read,2,5,6,ok\nlee,write,1,7,8,ok\n", recorded.Options{Consistency: "sequential", Nil: "absent"}, "invalid", ""},
+		{"an operation with the name of its model", "client,op,input,output,start,end,status\nkim,add-and-get,2,2,1,2,ok\nlee,read,,2,3,4,ok\n", recorded.Options{}, "valid", "judged as add-and-get"},
+		{"a set without a final read", "client,op,value,start,end,status\nkim,add,1,1,2,ok\nlee,read,[],3,4,ok\nkim,add,2,5,6,ok\n", recorded.Options{}, "unknown", "--model grow-set"},
 		{"keys in the values", "client,op,value,start,end,status\nkim,write,a=1,1,2,ok\nkim,write,b=1,3,4,ok\nlee,read,a=1,5,6,ok\n", recorded.Options{}, "unknown", "want the key in the field key"},
 		{"keys in the members of the values", `
 {"client":"p","op":"write","value":{"key":"a","value":1},"start":1,"end":2,"status":"ok"}

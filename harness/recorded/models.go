@@ -92,7 +92,7 @@ func linearModels() []Model {
 		}
 		m.check = func(o Options) (checker.Checker, error) {
 			if o.Consistency != "" && o.Consistency != consistency.Linearizable {
-				return consistency.New(o.Consistency, o.models())
+				return o.weakerThan(name)
 			}
 			return linear.New(name, o.Linear())
 		}

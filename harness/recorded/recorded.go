@@ -152,6 +152,9 @@ func (o Options) judgeOperations(ctx context.Context, path string, m Model, h *h
 	if results[0].Verdict == checker.Invalid && !o.knowsBeginning() && strings.HasSuffix(m.Name, "register") {
 		o.note("%s: capstan assumes that each register began without a value; otherwise name the value with --init VALUE", path)
 	}
+	if m.Name == "set" && o.Model == "" && o.Consistency == "" && (results[0].Verdict == checker.Unknown || strings.Contains(results[0].Reason, "stale")) {
+		o.note("%s: model set judges only the last reads; --model grow-set requires that every read is linearizable", path)
+	}
 	if n := o.ignoredReads(m, t); n > 0 {
 		o.note("%s: ignored %s of nil; --nil absent also checks such reads", path, number.Of(n, "read"))
 	}
