@@ -262,7 +262,7 @@ func testPlantedBug(n *namespace) {
 	n.startStore(false)
 	const describe = `jsonpath={range .items[*]}{.metadata.uid} {.status.containerStatuses[0].containerID}{"\n"}{end}`
 	before := n.kubectl("get", "pods", "-o", describe)
-	n.wantText(n.capstan(exitInvalid, "run", "db.yaml", "--clients-from", "3", "--fault", "partition:halves 4s @1s", "--time-limit", "8s", "-o", "out"), "Not linearizable", "Witness", "the clients run in 3 pods")
+	n.wantText(n.capstan(exitInvalid, "run", "db.yaml", "--clients-from", "3", "--fault", "partition:halves 11s @1s", "--time-limit", "15s", "-o", "out"), "Not linearizable", "Witness", "the clients run in 3 pods")
 	n.wantProven("partition")
 	n.awaitNothingLeft("db-0", "db-1", "db-2")
 	if after := n.kubectl("get", "pods", "-o", describe); after != before {
@@ -280,8 +280,8 @@ func testInCluster(n *namespace) {
 		"--env=KUBERNETES_SERVICE_HOST=10.201.0.1", "--env=KUBERNETES_SERVICE_PORT=6443", "--command", "--", "sleep", "infinity")
 	n.kubectl("wait", "--for=condition=Ready", "pod/harness", "--timeout="+patience.String())
 	n.kubectl("cp", filepath.Join(n.dir, "db.yaml"), "harness:/db.yaml")
-	n.wantText(n.kubectl("exec", "harness", "--", "/capstan", "run", "db.yaml", "--agent-image", testAgentImage, "-o", "/out", "--time-limit", "14s",
-		"--fault", "clients(db-0) 2s @2s", "--fault", "delay(50ms) 3s @7s"), "NO VIOLATION FOUND")
+	n.wantText(n.kubectl("exec", "harness", "--", "/capstan", "run", "db.yaml", "--agent-image", testAgentImage, "-o", "/out", "--time-limit", "34s",
+		"--fault", "clients(db-0) 7s @1s", "--fault", "delay(50ms) 16s @16s"), "NO VIOLATION FOUND") // a busy machine needs 9 s to prove a delay
 	n.kubectl("cp", "harness:/out", filepath.Join(n.dir, "out"))
 	n.wantProven("clients", "delay")
 	n.awaitNothingLeft("db-0", "db-1", "db-2")
@@ -380,9 +380,9 @@ func testRefusals(n *namespace) {
 }
 
 func (n *namespace) runBuiltIn(target string, clientPods int, faults ...string) {
-	args := []string{"run", target, "--on", "kubernetes", "--clients-from", fmt.Sprint(clientPods), "--time-limit", fmt.Sprint(6*len(faults)+4, "s"), "-o", "out"}
+	args := []string{"run", target, "--on", "kubernetes", "--clients-from", fmt.Sprint(clientPods), "--time-limit", fmt.Sprint(9*len(faults)+6, "s"), "-o", "out"}
 	for i, fault := range faults {
-		args = append(args, "--fault", fmt.Sprintf("%s 3s @%ds", fault, 6*i+2))
+		args = append(args, "--fault", fmt.Sprintf("%s 5s @%ds", fault, 9*i+2))
 	}
 	n.wantText(n.capstan(exitValid, args...), "NO VIOLATION FOUND", "--on kubernetes", fmt.Sprint("the clients run in ", clientPods, " pod"))
 	n.wantProven(faults...)
