@@ -146,29 +146,32 @@ func (a *asker) lostValues() error {
 
 // readElsewhere returns an error if nobody changed a key that was read, but somebody
 // changed a key that differs only in its form, like 1 and "1". If two keys that were
-// changed differ in this way, like "1.1" and "1.10", the form is part of the name.
+// changed look alike, like "1.1" and "1.10", only quotes and outer blanks count as form.
 func (a *asker) readElsewhere() error {
 	if !slices.Contains([]string{"register", "cas-register", "number", "kv"}, a.m.Name) || len(a.t.Keys) < 2 {
 		return nil
 	}
-	changes := map[string]*history.Event{} // by jsonvalue.Plain of the key
-	var only []int                         // the keys that were only read
+	bare := func(key string) string { return strings.Trim(key, `" `) }
+	byPlain, byBare := map[string]*history.Event{}, map[string]*history.Event{} // a change of each key
+	var only []int                                                              // the keys that were only read
 	for key, name := range a.t.Keys {
 		n := 0
 		for n < a.t.Len(key) && returnsValues(a.t.Pair(key, n).F()) {
 			n++
 		}
-		switch plain := jsonvalue.Plain(name); {
-		case n == a.t.Len(key):
+		if n == a.t.Len(key) {
 			only = append(only, key)
-		case changes[plain] != nil:
-			return nil
-		default:
-			changes[plain] = a.t.Pair(key, n).Invoke
+			continue
 		}
+		e := a.t.Pair(key, n).Invoke
+		byPlain[jsonvalue.Plain(name)], byBare[bare(name)] = e, e
+	}
+	changes, form := byPlain, jsonvalue.Plain
+	if len(byPlain) < len(byBare) {
+		changes, form = byBare, bare
 	}
 	for _, key := range only {
-		name, e := a.t.Keys[key], changes[jsonvalue.Plain(a.t.Keys[key])]
+		name, e := a.t.Keys[key], changes[form(a.t.Keys[key])]
 		if e == nil {
 			continue
 		}

@@ -314,6 +314,10 @@ func TestMeaning(t *testing.T) {
 		{"a read before its write, where times do not matter", "client,op,value,start,end,status\nkim,read,1,1,2,ok\nkim,write,2,3,4,ok\nlee,read,2,5,6,ok\nlee,write,1,7,8,ok\n", recorded.Options{Consistency: "sequential", Nil: "absent"}, "invalid", ""},
 		{"an operation with the name of its model", "client,op,input,output,start,end,status\nkim,add-and-get,2,2,1,2,ok\nlee,read,,2,3,4,ok\n", recorded.Options{}, "valid", "judged as add-and-get"},
 		{"a set without a final read", "client,op,value,start,end,status\nkim,add,1,1,2,ok\nlee,read,[],3,4,ok\nkim,add,2,5,6,ok\n", recorded.Options{}, "unknown", "--model grow-set"},
+		{"keys whose form matters, and one with a blank", `
+{"client":"p","op":"write","key":"1.1","value":1,"start":1,"end":2,"status":"ok"}
+{"client":"p","op":"write","key":"1.10","value":2,"start":3,"end":4,"status":"ok"}
+{"client":"q","op":"read","key":"1.1 ","value":null,"start":5,"end":6,"status":"ok"}`, recorded.Options{}, "unknown", "nobody writes to"},
 		{"keys in the values", "client,op,value,start,end,status\nkim,write,a=1,1,2,ok\nkim,write,b=1,3,4,ok\nlee,read,a=1,5,6,ok\n", recorded.Options{}, "unknown", "want the key in the field key"},
 		{"keys in the members of the values", `
 {"client":"p","op":"write","value":{"key":"a","value":1},"start":1,"end":2,"status":"ok"}
