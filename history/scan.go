@@ -89,7 +89,7 @@ func skipWord(b []byte, i int, word string) (int, bool) {
 	return i + len(word), true
 }
 
-// array also skips the arrays within the array, because that is faster than to call itself.
+// array skips nested arrays in one loop, because recursion is slower.
 func (s *skipper) array(b []byte, i, depth int) (int, bool) {
 	for outer, start := depth, i; i < len(b) && depth <= maxDepth; {
 		ok := true

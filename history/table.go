@@ -96,7 +96,7 @@ func (t *Table) keyNumber(e *Event, at map[string]int32) int32 {
 	return n
 }
 
-// countCalls sets Keys and first, and returns the key of each call.
+// countCalls fills in t.Keys and t.first. It returns the number of each call's key.
 func (t *Table) countCalls() (of []int32) {
 	of, numbers := make([]int32, 0, t.h.likelyCalls()), map[string]int32{}
 	for i := range t.h.Events {

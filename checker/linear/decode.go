@@ -32,7 +32,7 @@ func (x *object[S, In, Out]) open(k *keyCalls, v verbs, decode func(call) (In, O
 	return x, err
 }
 
-// verbs lists the names of the operations of a model. Errors mention only the usual ones.
+// The type `verbs` holds the operation names that a model accepts. Error messages list only `usual`.
 type verbs struct{ usual, also []string }
 
 func verbsOf(usual ...string) verbs { return verbs{usual: usual} }

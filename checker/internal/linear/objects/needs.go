@@ -27,8 +27,8 @@ func NeedsNumber(ops []spec.Op[NumberIn, int64]) [][]int32 {
 	return spec.NeedAll(ops, func(o *spec.Op[NumberIn, int64]) bool { return o.In.Verb != ReadNumber })
 }
 
-// NeedsSet lets each operation need all that change the set: a read of all elements
-// sees each of them.
+// NeedsSet is explained in package spec. Each operation needs all adds and removes,
+// because a read returns the whole set.
 func NeedsSet(ops []spec.Op[SetIn, SetOut]) [][]int32 {
 	return spec.NeedAll(ops, func(o *spec.Op[SetIn, SetOut]) bool { return o.In.Verb == Add || o.In.Verb == Remove })
 }

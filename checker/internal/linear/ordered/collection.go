@@ -29,8 +29,8 @@ type kind[In, Out any] struct {
 	twice      func(read, v, by int32) string
 }
 
-// decide decides a history. The function `place` gets the reads, the shortest first.
-// It finds the levels, and the group of each read.
+// decide passes the reads to `place`, the shortest first. `place` must give each element
+// its level, and each read its group.
 func (k kind[In, Out]) decide(ops []spec.Op[In, Out], b spec.Budget, place func(c *collection[In, Out], reads []int32)) spec.Finding[Out] {
 	if spec.Exceeds(b, len(ops), bytesEach) {
 		return spec.Finding[Out]{Why: spec.OutOfMemory}

@@ -151,8 +151,8 @@ func (t *translation) describeOpaque(whole []Op) string {
 	return text + t.describeFinds()
 }
 
-// describeFinds says which values the other operations found, and when. Only this
-// rules out the orders in which the opaque operations would be legal.
+// describeFinds says which values the other operations found, and when. Without
+// these facts, a reader could find an order in which the opaque operations are legal.
 func (t *translation) describeFinds() string {
 	var finds []string
 	for i, s := range t.steps {

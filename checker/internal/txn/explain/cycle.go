@@ -107,7 +107,7 @@ func (t *Explainer) updateVerb(mop int32) string {
 
 func (t *Explainer) isPredicate(mop int32) bool { return t.hasFun(mop, txnlog.Predicate) }
 
-// describeRead returns what a micro-operation read, or else v, as text.
+// describeRead returns the result of a read as text. If mop is no read, it returns the text of v.
 func (t *Explainer) describeRead(mop int32, v txnlog.Value) string {
 	if mop == infer.None || t.log.Mops[mop].Fun.Writes() {
 		return t.formatValue(v)
