@@ -63,6 +63,17 @@ func (s *suite) sendProbe() probe {
 	}}
 }
 
+// isEmpty asks until the store answers. A store may refuse while a replica lags,
+// because it must prove that the queue is empty.
+func isEmpty(ctx context.Context, q queue.Store, key int) (bool, error) {
+	for {
+		empty, err := q.Empty(ctx, key)
+		if !isRetriable(err) || pause(ctx, "ask again") != nil {
+			return empty, err
+		}
+	}
+}
+
 // drain dequeues and acknowledges until the queue is empty.
 func drain(ctx context.Context, q queue.Store, key int) (all []int, err error) {
 	for empty := false; !empty && err == nil; {
@@ -71,7 +82,7 @@ func drain(ctx context.Context, q queue.Store, key int) (all []int, err error) {
 		if element, ok, err = q.Dequeue(ctx, key); err == nil && ok {
 			all, err = append(all, element), q.Acknowledge(ctx, key, element)
 		} else if err == nil {
-			if empty, err = q.Empty(ctx, key); err == nil && !empty {
+			if empty, err = isEmpty(ctx, q, key); err == nil && !empty {
 				err = pause(ctx, "wait until the queue is empty")
 			}
 		}
@@ -167,7 +178,7 @@ func (s *suite) testQueue(t T, ctx context.Context, q queue.Store) {
 		_, held, err = storeOf[queue.Store](other).Dequeue(ctx, key)
 		Must(t, errors.Join(err, pause(ctx, "dequeue the element")))
 	}
-	if empty, err := q.Empty(ctx, key); err != nil || empty {
+	if empty, err := isEmpty(ctx, q, key); err != nil || empty {
 		t.Errorf("while another client holds an element, the queue is empty: %t, %v", empty, err)
 	}
 	Must(t, other.Close())
