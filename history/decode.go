@@ -135,7 +135,7 @@ func (d *decoder) begin() {
 // ok is false if there is no such object, and also for rare objects that splitOdd accepts.
 func (d *decoder) split(b []byte) (end int, ok bool) {
 	d.begin()
-	direct := d.record.call == nil && !d.heals // the others need all their members
+	direct := d.isDirect()
 	for i, at := 0, 0; ; at++ {
 		s := d.expected(at, b[i:])
 		if s == nil {
@@ -150,7 +150,7 @@ func (d *decoder) split(b []byte) (end int, ok bool) {
 			}
 		}
 		if i += len(s.lead); direct {
-			if size := d.setPlain(s.f, b[i:]); size > 0 {
+			if size := d.setPlain(s.f, b[i:], '"'); size > 0 {
 				i += size
 				continue
 			}
@@ -179,9 +179,13 @@ func (d *decoder) split(b []byte) (end int, ok bool) {
 	}
 }
 
+// isDirect reports whether setPlain may be used. Whole calls and faults need all their members.
+func (d *decoder) isDirect() bool { return d.record.call == nil && !d.heals }
+
 // setPlain is a faster setField for a value that needs no conversion. It returns the length
-// of this value, with which b begins, or 0 if it has done nothing.
-func (d *decoder) setPlain(f field, b []byte) (size int) {
+// of this value, with which b begins, or 0 if it has done nothing. `mark` begins a word: it
+// is a quote in JSON, and a colon in EDN.
+func (d *decoder) setPlain(f field, b []byte, mark byte) (size int) {
 	switch r := &d.record; f &^ r.seen {
 	case fieldIndex, fieldTime, fieldProcess:
 		var n int64
@@ -198,23 +202,49 @@ func (d *decoder) setPlain(f field, b []byte) (size int) {
 			return 0
 		}
 	case fieldType:
-		if len(b) > 8 && string(b[:8]) == `"invoke"` {
-			r.Kind, size = Invoke, 8
-		} else if len(b) > 4 && string(b[:4]) == `"ok"` {
-			r.Kind, size = OK, 4
-		} else {
+		var word []byte
+		switch word, size = plainWord(b, mark); string(word) {
+		case "invoke":
+			r.Kind = Invoke
+		case "ok":
+			r.Kind = OK
+		default:
 			return 0
 		}
 	case fieldF:
-		if size, _ = plainValue(b); size <= 2 || b[0] != '"' || b[1] == ':' || len(d.rename) > 0 {
+		var word []byte
+		if word, size = plainWord(b, mark); size == 0 || len(d.rename) > 0 {
 			return 0
 		}
-		r.F = d.internString(b[1 : size-1])
+		r.F = d.internString(word)
+	case fieldNode:
+		var word []byte
+		if word, size = plainWord(b, '"'); size == 0 {
+			return 0
+		}
+		r.Node = d.internString(word)
 	default:
 		return 0
 	}
 	d.record.seen, d.record.has = d.record.seen|f, d.record.has|f
 	return size
+}
+
+// plainWord returns the string or the keyword with which b begins, and its length in b. The
+// length is 0 if there is none, or if it needs a check or a conversion.
+func plainWord(b []byte, mark byte) (word []byte, size int) {
+	end := 1
+	for end < len(b) && plainInWord[b[end]] {
+		end++
+	}
+	switch {
+	case end == 1 || end == len(b) || b[0] != mark || b[1] == ':':
+	case mark == ':' && ednDelimiters[b[end]]:
+		return b[1:end], end
+	case b[end] == '"':
+		return b[1:end], end + 1
+	}
+	return nil, 0
 }
 
 // plainValue returns the length of the value with which b begins, if it is a natural number

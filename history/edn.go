@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"encoding/json"
 	"io"
 	"slices"
@@ -70,8 +71,11 @@ func (s *historyBuilder) readEDN(from io.Reader, ignore ignoredFields) error {
 		case r.at > MaxLine:
 			return in.ended("")
 		}
-		closing = next
-		in.skip(r.at)
+		if closing = next; r.at < len(r.in) && bytes.IndexByte(r.in[:r.at+1], '\n') == r.at {
+			in.skipLine(r.at + 1)
+		} else {
+			in.skip(r.at)
+		}
 	}
 	if closing != 0 {
 		return in.ended("the input ends inside the list of operations")
@@ -111,29 +115,44 @@ func (r *ednReader) readPart(closing byte) byte {
 // splitMap converts the entries of an operation map to members.
 func (r *ednReader) splitMap() {
 	r.d.begin()
-	r.ends = r.ends[:0]
-	for r.at++; ; r.ends = append(r.ends, r.at) {
-		c := r.readName(len(r.ends))
-		if c == nil {
+	r.at, r.ends = 1, r.ends[:0]
+	direct := r.d.isDirect()
+	for at := 0; ; at++ {
+		c := r.readName(at)
+		switch {
+		case c == nil:
 			r.close('}')
 			return
+		case direct && r.d.heals:
+			r.splitMap()
+			return
+		case direct:
+			if size := r.d.setPlain(c.f, r.in[r.at:], ':'); size > 0 {
+				r.at += size
+				continue
+			}
 		}
-		start := len(r.out)
-		n, digits := leadingNatural(r.in[r.at:])
-		if end := r.at + digits; n >= 0 && end < len(r.in) && ednDelimiters[r.in[end]] {
-			r.d.addMember(c, r.in[r.at:end], n, false)
-			r.at = end
-			continue
-		}
-		usual := r.usualForm()
-		if r.unclear = nil; !usual {
-			r.mapValue(1)
-		}
-		if r.unclear != nil && c.name != "error" && !Harmless(c.name) {
-			r.fail("%s: %v", c.name, r.unclear)
-		}
-		r.d.addMember(c, r.out[start:], -1, !usual)
+		r.readMember(c)
+		r.ends = append(r.ends, r.at)
 	}
+}
+
+func (r *ednReader) readMember(c *column) {
+	start := len(r.out)
+	n, digits := leadingNatural(r.in[r.at:])
+	if end := r.at + digits; n >= 0 && end < len(r.in) && ednDelimiters[r.in[end]] {
+		r.d.addMember(c, r.in[r.at:end], n, false)
+		r.at = end
+		return
+	}
+	usual := r.usualForm()
+	if r.unclear = nil; !usual {
+		r.mapValue(1)
+	}
+	if r.unclear != nil && c.name != "error" && !Harmless(c.name) {
+		r.fail("%s: %v", c.name, r.unclear)
+	}
+	r.d.addMember(c, r.out[start:], -1, !usual)
 }
 
 // readName reads the name of the field in place `at`. It returns nil at the end of the map.

@@ -62,7 +62,7 @@ func (c *causality) checkKnownWrite(r, other int32) {
 	explain := func() violation { return c.overwriteViolation(r, other) }
 	if found := c.t.writerOf[r]; found == initial {
 		c.causal.add(c.t, r, c.g.smallestWitness(2), explain)
-	} else if c.comesBefore(found, other) {
+	} else if !c.comesBefore(other, found) && c.comesBefore(found, other) { // the first test is faster, and decides most cases
 		c.causal.add(c.t, r, c.g.smallestWitness(3), explain)
 	}
 }

@@ -1,7 +1,6 @@
 package consistency
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -59,6 +58,8 @@ func FromHistory(h *history.History, o Options) (*Input, error) {
 	in := &Input{h: h, keys: t.Keys, values: jsonvalue.NewNames(), timeless: h.Timeless()}
 	init := in.values.NumberOf(o.Init)
 	nodes := map[string]int32{}
+	places, calls := callNumbers(h)
+	in.Ops, in.Calls = make([]Op, calls), make([][2]int32, 0, calls)
 	for key := range t.Keys {
 		in.Init = append(in.Init, init)
 		for n := range t.Len(key) {
@@ -82,11 +83,22 @@ func FromHistory(h *history.History, o Options) (*Input, error) {
 			if op.Crashed = p.Outcome() == history.Info; op.Crashed {
 				op.Return = Never
 			}
-			in.Ops, in.Calls = append(in.Ops, op), append(in.Calls, [2]int32{int32(begin), int32(end)})
+			in.Ops[places[begin]], in.Calls = op, append(in.Calls, [2]int32{int32(begin), int32(end)})
 		}
 	}
-	slices.SortFunc(in.Ops, func(a, b Op) int { return cmp.Compare(a.Call, b.Call) })
+	in.Ops = slices.DeleteFunc(in.Ops, func(ignored Op) bool { return ignored.Return == 0 })
 	return in, nil
+}
+
+// callNumbers returns, for each event, how many calls began before it.
+func callNumbers(h *history.History) (before []int32, calls int32) {
+	before = make([]int32, len(h.Events))
+	for i := range h.Events {
+		if before[i] = calls; h.Events[i].Kind == history.Invoke && h.Events[i].Process != history.Nemesis {
+			calls++
+		}
+	}
+	return before, calls
 }
 
 // decodeValues fills in the value that an operation read, and the value that it

@@ -171,8 +171,10 @@ func (f *follower) markVisible(key, w, piece, at int32) {
 func (f *follower) mergePast(into []int32, w int32) {
 	t := f.c.t
 	f.work += int64(len(into))
-	mergeClock(into, f.c.clockOf(w))
-	into[t.chain[w]] = max(into[t.chain[w]], t.pos[w]+1)
+	if into[t.chain[w]] <= t.pos[w] { // a clock that has a write also has its past
+		mergeClock(into, f.c.clockOf(w))
+		into[t.chain[w]] = t.pos[w] + 1
+	}
 }
 
 // visibleSuccessor returns a visible write whose process had read w before this

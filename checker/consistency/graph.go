@@ -108,9 +108,7 @@ func (c *clocks) comesBefore(a, b int32) bool {
 func mergeClock(into, from []int32) {
 	from = from[:len(into)]
 	for i, v := range from {
-		if v > into[i] {
-			into[i] = v
-		}
+		into[i] = max(into[i], v)
 	}
 }
 

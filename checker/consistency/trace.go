@@ -2,8 +2,9 @@ package consistency
 
 import (
 	"fmt"
-	txngraph "github.com/capstan-dev/capstan/checker/internal/txn/graph"
 	"slices"
+
+	txngraph "github.com/capstan-dev/capstan/checker/internal/txn/graph"
 )
 
 // Op is one operation on one key.
@@ -104,6 +105,9 @@ func newTrace(ops []Op, init []int32) (*trace, error) {
 	setter, many := indexWriters(ops, init)
 	seen := markObserved(ops, setter)
 	place := make([]int32, len(ops)) // the new numbers of the remaining operations
+	if t.ops = ops[:0]; slices.ContainsFunc(ops, func(o Op) bool { return o.Crashed }) { // otherwise both stay equal
+		t.ops = make([]Op, 0, len(ops))
+	}
 	for i, o := range ops {
 		if i > 0 && o.Call < ops[i-1].Call {
 			return nil, fmt.Errorf("index operations: operation %d is called before the one in front of it", i)

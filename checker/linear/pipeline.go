@@ -235,6 +235,7 @@ const (
 	secondOps = 40                    // maximum number of operations for which a key gets a second opinion
 	secondOne = 50 * time.Millisecond // time limit for one second opinion
 	secondAll = time.Second           // time limit for all second opinions
+	secondOp  = secondAll / 100_000   // the least time that counts for each operation
 )
 
 // secondOpinion asks porcupine to decide a small key again.
@@ -244,7 +245,7 @@ func (x *object[S, In, Out]) secondOpinion(d *decision, spent *atomic.Int64) {
 	}
 	began := time.Now()
 	second := spec.Porcupine(x.model, x.ops, secondOne)
-	spent.Add(int64(time.Since(began)))
+	spent.Add(int64(max(time.Since(began), time.Duration(len(x.ops))*secondOp)))
 	switch second {
 	case spec.Undecided:
 	case d.outcome:

@@ -12,3 +12,8 @@ func Large[T any](length, capacity int) []T {
 	}
 	return s
 }
+
+// Reserve makes room for all entries of a slice that has about the given share of them.
+func Reserve[T any](some []T, share float64) []T {
+	return append(Large[T](0, int(float64(len(some))/share*1.1)), some...)
+}

@@ -48,7 +48,7 @@ func Stream(f *history.File, sets bool, ignore ...string) *Log {
 	b, reserved := newBuilder(sets), false
 	whole := f.Stream(func(e *history.Event, share float64) bool {
 		if !reserved && share > 0 {
-			b.log.Txns, b.log.Mops, reserved = reserve(b.log.Txns, share), reserve(b.log.Mops, share), true
+			b.log.Txns, b.log.Mops, reserved = memory.Reserve(b.log.Txns, share), memory.Reserve(b.log.Mops, share), true
 		}
 		return b.add(e) == nil
 	}, ignore...)
@@ -57,11 +57,6 @@ func Stream(f *history.File, sets bool, ignore ...string) *Log {
 	}
 	l, _ := b.finish() // ReadFile reports the error
 	return l
-}
-
-// reserve makes room for the entries of a whole file, of which a share has been read.
-func reserve[T any](some []T, share float64) []T {
-	return append(memory.Large[T](0, int(float64(len(some))/share*1.1)), some...)
 }
 
 // FromHistory returns the log of a history. The value of each operation must be

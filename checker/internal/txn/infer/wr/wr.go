@@ -86,9 +86,14 @@ func (w *inference) groupByKey() *graph.Rows[int32] {
 }
 
 func (w *inference) dependencies() infer.Dependencies {
-	e := &edgeBuilder{versionOrder: w.newVersionOrder(), edges: memory.Large[graph.Edge](0, len(w.touches))}
+	e := &edgeBuilder{versionOrder: w.newVersionOrder()}
+	done, sample := 0, len(w.touches)/16
 	for key := range int32(len(w.log.Keys)) {
 		e.keyEdges(key)
+		before := done
+		if done += len(w.byKey().Row(key)); before < sample && sample <= done {
+			e.edges = memory.Reserve(e.edges, float64(done)/float64(len(w.touches)))
+		}
 	}
 	for _, r := range w.inner {
 		e.addEdge(w.versionOf(r.mop).writer, r.txn, graph.WR)
