@@ -209,6 +209,9 @@ func (d *decoder) finishRecord(r *record) (name string, err error) {
 	}
 	if r.call == nil && r.has&fieldType == 0 {
 		for i := 0; i < len(r.unknown); i += 2 {
+			if strings.HasPrefix(r.unknown[i], "'") {
+				return strings.TrimSuffix(r.unknown[i], ":"), errors.New("the name has single quotes, as Python prints it; want JSON, which json.dumps writes")
+			}
 			if strings.HasPrefix(r.unknown[i+1], "[{") {
 				return r.unknown[i], fmt.Errorf("the records are in this field; want a file with only this list, which `jq .%s` prints", r.unknown[i])
 			}

@@ -90,6 +90,7 @@ func meaningFlags(f *pflag.FlagSet, o *recorded.Options) {
 	f.StringVar(&o.Init, "init", "", "initial `VALUE` of registers and counters, or the first elements of sets, lists and queues, as JSON or EDN; by key: {\"x\":5} (default: absent, empty)")
 	f.StringVar(&o.Nil, "nil", "", "meaning of a read that returned nil: `wildcard` = ignore it, as in Knossos; absent = the register had no value (default: absent, or wildcard with --init)")
 	f.StringToStringVar(&o.Rename, "rename", nil, "rename operations `OLD=NEW,...`, e.g. 0=get,1=put")
+	f.BoolVar(&o.AsWritten, "as-written", false, "judge a history even if it seems to mean something else than it says; otherwise capstan asks")
 	f.BoolVar(&o.TextNumbers, "text-numbers", false, "take a number that is written as a text, like \"83\", as the number")
 	f.StringVar(&o.FailedCAS, "failed-cas", "", "meaning of a failed cas: `drop` = ignore it; mismatch = the register had another value (default: mismatch if the recorded error proves it)")
 }

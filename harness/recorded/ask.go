@@ -29,19 +29,31 @@ func (o Options) ask(ctx context.Context, m Model, h *history.History, t *histor
 	o.Certificates = nil
 	a := asker{o: o, ctx: ctx, m: m, h: h, t: t, found: found.Anomalies}
 	a.unexplained = sync.OnceValue(a.findUnexplained)
-	for _, question := range []func() error{a.ignoresElements, a.lostValues, a.readElsewhere} {
-		if err := question(); err != nil {
-			return err
-		}
+	if err := a.ignoresElements(); err != nil {
+		return err
 	}
-	switch found.Verdict {
-	case checker.Valid:
-		return a.notFound()
-	case checker.Invalid:
-		for _, question := range []func() error{a.whichModel, func() error { return otherSpelling(m, t) }, a.keyInValue, a.mayHaveHappened, a.meansNothing, a.wasEmpty, a.beforeItsWrite} {
-			if err := question(); err != nil {
-				return err
+	questions := []func() error{a.lostValues, a.readElsewhere}
+	if found.Verdict == checker.Invalid {
+		questions = append(questions, a.whichModel, a.listInText, func() error { return otherSpelling(m, t) }, a.keyInValue, a.mayHaveHappened, a.meansNothing, a.wasEmpty, a.beforeItsWrite)
+	}
+	if err := o.doubt(questions...); err != nil || found.Verdict != checker.Valid {
+		return err
+	}
+	return a.notFound()
+}
+
+// doubt returns the first error of some questions that rest on a guess about the meaning of
+// a history. If the error asks for a change of the file, a note names the other way.
+func (o Options) doubt(questions ...func() error) error {
+	if o.AsWritten {
+		return nil
+	}
+	for _, question := range questions {
+		if err := question(); err != nil {
+			if errors.As(err, new(*history.MalformedError)) {
+				o.note("if the history means exactly what it says, use --as-written")
 			}
+			return err
 		}
 	}
 	return nil
@@ -106,6 +118,30 @@ func (a *asker) whichModel() error {
 	}
 	return nil
 }
+
+// listInText asks about an answer like "[a, b]" or "a;b" if the model kv was guessed. Many
+// programs write a list in this way, but no argument has such punctuation.
+func (a *asker) listInText() error {
+	if a.o.Model != "" || a.m.Name != "kv" {
+		return nil
+	}
+	marks := []byte("[({,;| ")
+	for key := range a.t.Keys {
+		for n := range a.t.Len(key) {
+			if e := a.t.Pair(key, n).Invoke; !returnsValues(e.F) {
+				marks = slices.DeleteFunc(marks, func(mark byte) bool { return slices.Contains(a.t.Value(key, e), mark) })
+			}
+		}
+	}
+	for _, u := range a.unexplained() {
+		if strings.ContainsAny(u.value, string(marks)) {
+			return &history.MalformedError{Event: *u.Event, Msg: fmt.Sprintf("value: %.60s is a text, but looks like a list; want %s, or --model kv for a text", u.value, jsonList)}
+		}
+	}
+	return nil
+}
+
+const jsonList = `a list in JSON, like ["a","b"]`
 
 // changed returns an asker for a history in which some events differ.
 func (a *asker) changed(change func(e *history.Event)) *asker {
@@ -239,9 +275,11 @@ func (a *asker) keyInValue() error {
 }
 
 // beforeItsWrite returns an error if a value was read before another client wrote it. No
-// system can do this, but times of several clocks look like this.
+// system can do this, but times of several clocks look like this. The clocks do not matter
+// if the file has its events in order.
 func (a *asker) beforeItsWrite() error {
-	if !strings.HasSuffix(a.m.Name, "register") || a.h.Timeless() || slices.Contains(consistency.Models(), a.o.Consistency) { // these use no times
+	byTimes := a.h.Sorted == "times" || a.h.Answers != nil
+	if !strings.HasSuffix(a.m.Name, "register") || !byTimes || slices.Contains(consistency.Models(), a.o.Consistency) { // these use no times
 		return nil
 	}
 	for _, u := range a.unexplained() {

@@ -18,26 +18,33 @@ import (
 // textNumber matches a JSON string with a whole number.
 var textNumber = regexp.MustCompile(`^"-?[0-9]+"$`)
 
+// textList matches a JSON string with a list in the notation of another language.
+var textList = regexp.MustCompile(`^"[\[({].*[\])}]"$`)
+
 // unclearAnswers returns an error if it is unclear what the answers of reads mean. A list can
 // be a value with its version, the values of writes at the same time, or all values. If there
 // is another error, unclearAnswers returns it, and adds what the answers may mean.
 func unclearAnswers(h *history.History, other error) error {
 	lengths, isRead, texts := map[int]bool{}, map[string]bool{}, false
+	var list *history.Event
 	keyed := history.Keyed(h)
 	for i := range h.Events {
 		e := &h.Events[i]
 		if _, known := isRead[e.F]; !known {
 			isRead[e.F] = operations.Parse("read {v}").Has(&operations.Seen{Name: e.F})
 		}
-		if e.Process == history.Nemesis || e.Kind != history.OK || !isRead[e.F] {
+		if e.Process == history.Nemesis || e.Kind != history.OK {
 			continue
 		}
 		v := e.Value
 		if _, inner, pair := history.SplitPair(v); keyed && pair {
 			v = inner
 		}
+		if list == nil && textList.Match(v) {
+			list = e
+		}
 		n := 0
-		if jsonvalue.IsNull(v) {
+		if !isRead[e.F] || jsonvalue.IsNull(v) {
 			continue
 		}
 		texts = texts || textNumber.Match(v)
@@ -52,6 +59,9 @@ func unclearAnswers(h *history.History, other error) error {
 			return unclear
 		}
 		return fmt.Errorf("%w; %w", unclear, other)
+	}
+	if other != nil && list != nil {
+		return fmt.Errorf("%w; if %.60s in line %d is a list, want %s", other, list.Value, list.Line, jsonList)
 	}
 	if other != nil && texts {
 		return fmt.Errorf("%w; if the numbers in texts are numbers, also use --text-numbers", other)

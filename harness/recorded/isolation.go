@@ -159,7 +159,7 @@ func (o Options) askAborted(f *history.File, res reports.Results, err error) (re
 			}
 		}
 	}
-	if err != nil || !slices.Contains(slices.Collect(maps.Values(seen)), true) || f.Size() > o.Memory/4 {
+	if err != nil || o.AsWritten || !slices.Contains(slices.Collect(maps.Values(seen)), true) || f.Size() > o.Memory/4 {
 		return res, err
 	}
 	h, _, readErr := f.Read(o.Ignore...)
@@ -168,7 +168,7 @@ func (o Options) askAborted(f *history.File, res reports.Results, err error) (re
 	}
 	for _, e := range h.Events {
 		if seen[e.Index] && e.Kind == history.Fail && provesNothing.MatchString(e.Err) {
-			return unjudgedResult(f.Name, nil, &history.MalformedError{Event: e, Msg: wantInfo(e)})
+			return unjudgedResult(f.Name, nil, o.doubt(func() error { return &history.MalformedError{Event: e, Msg: wantInfo(e)} }))
 		}
 	}
 	return res, err
@@ -219,7 +219,7 @@ func (o Options) judgeLog(ctx context.Context, path string, l *txn.Log, readErr 
 	}
 	result := checker.Run(limit, c.OnLog(l), nil)
 	if slices.ContainsFunc(result.Anomalies, func(a checker.Anomaly) bool { return a.Kind == isolation.GarbageRead }) {
-		if err := cmp.Or(o.unclearReads(l), o.beganWithElements(l), o.beganWithValues(l)); err != nil {
+		if err := o.doubt(func() error { return cmp.Or(o.unclearReads(l), o.beganWithElements(l), o.beganWithValues(l)) }); err != nil {
 			return unjudgedResult(path, readErr, err)
 		}
 	}

@@ -42,6 +42,9 @@ type Options struct {
 	// that are written as texts as numbers.
 	Rename      map[string]string
 	TextNumbers bool
+	// AsWritten judges a history even if it seems to mean something else than it says.
+	// Otherwise, Check asks in such a case.
+	AsWritten bool
 	// Total is the sum of all accounts of a bank. If Total is nil, the check
 	// uses the total that most reads have.
 	Total            *big.Int

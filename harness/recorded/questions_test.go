@@ -30,6 +30,16 @@ func TestRareQuestions(t *testing.T) {
 		{`txn - [["r",3,5]]; txn - [["r",3,4]]; txn - [["w",3,6]]`, options{}, "invalid", ""},
 		{`txn - [["r",3,[5]]]; txn - [["append",3,6]]`, options{}, "unknown", `--init '{"3":[5]}'`},
 		{`txn - [["r",3,[5]]]; txn - [["r",3,[4]]]; txn - [["append",3,6]]`, options{}, "invalid", ""},
+		{`txn - [["r",3,5]]; txn - [["w",3,6]]`, options{AsWritten: true}, "invalid", ""},
+		{`write - "c1:1"; write - "c2:1"; read - "c1:1"`, options{}, "unknown", "--as-written"},
+		{`write - "c1:1"; write - "c2:1"; read - "c1:1"`, options{AsWritten: true}, "invalid", "had overwritten"},
+		{`write - "NaN"; read - "NaN"`, options{AsWritten: true}, "valid", ""},
+		{`append - "p"; read - "['p']"`, options{}, "unknown", "looks like a list"},
+		{`append 1 "p"; append 1 "q"; read 1 "p,q"`, options{}, "unknown", "looks like a list"},
+		{`append - "p"; append - "q"; read - "p,q"`, options{Model: "kv"}, "invalid", ""},
+		{`append - "p,"; append - "q"; read - "q,p"`, options{}, "invalid", ""},
+		{`add - "p"; read - "{'p'}"`, options{}, "unknown", "in line 2 is a list"},
+		{`txn - "[('w',1,2)]"`, options{}, "unknown", "in line 1 is a list"},
 		{`txn - [["add",3,6]]; txn - [["r",3,[6,5]]]`, options{Init: `{"3":[5]}`}, "valid", ""},
 		{`txn - [["add",3,6]]; txn - [["r",3,[6]]]`, options{Init: `{"3":[5]}`}, "unknown", "began with [5]"},
 	} {
@@ -41,6 +51,30 @@ func TestRareQuestions(t *testing.T) {
 		if verdict, said := judge(t, strings.ReplaceAll(text, `"key":-,`, ""), c.o); verdict != c.verdict || !strings.Contains(said, c.says) {
 			t.Errorf("%s: %s, want %s and %q\n%s", c.calls, verdict, c.verdict, c.says, said)
 		}
+	}
+}
+
+func TestReadBeforeItsWrite(t *testing.T) {
+	const read = "{:time 1 :process 0 :type :invoke :f :read}\n{:time 2 :process 0 :type :ok :f :read :value 7}\n"
+	const write = "{:time 3 :process 1 :type :invoke :f :write :value 7}\n{:time 4 :process 1 :type :ok :f :write :value 7}\n"
+	for _, c := range []struct {
+		name, text string
+		asWritten  bool
+		want       string
+	}{
+		{"one log", read + write, false, "invalid"},
+		{"two logs", write + read, false, "unknown"},
+		{"two logs with one clock", write + read, true, "invalid"},
+	} {
+		if verdict, said := judge(t, c.text, recorded.Options{Nil: "absent", AsWritten: c.asWritten}); verdict != c.want {
+			t.Errorf("%s: %s, want %s\n%s", c.name, verdict, c.want, said)
+		}
+	}
+}
+
+func TestRecordThatPythonPrinted(t *testing.T) {
+	if verdict, said := judge(t, "{'process': 0, 'type': 'ok', 'f': 'read', 'value': None}\n", recorded.Options{}); verdict != "unknown" || !strings.Contains(said, "json.dumps") {
+		t.Errorf("%s, %s", verdict, said)
 	}
 }
 
