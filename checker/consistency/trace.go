@@ -104,7 +104,7 @@ func newTrace(ops []Op, init []int32) (*trace, error) {
 	t := &trace{thinAirRead: -1}
 	setter, many := indexWriters(ops, init)
 	seen := markObserved(ops, setter)
-	place := make([]int32, len(ops)) // the new numbers of the remaining operations
+	place := make([]int32, len(ops))                                                     // the new numbers of the remaining operations
 	if t.ops = ops[:0]; slices.ContainsFunc(ops, func(o Op) bool { return o.Crashed }) { // otherwise both stay equal
 		t.ops = make([]Op, 0, len(ops))
 	}
