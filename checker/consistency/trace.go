@@ -104,10 +104,11 @@ func newTrace(ops []Op, init []int32) (*trace, error) {
 	t := &trace{thinAirRead: -1}
 	setter, many := indexWriters(ops, init)
 	seen := markObserved(ops, setter)
-	place := make([]int32, len(ops))                                                     // the new numbers of the remaining operations
-	if t.ops = ops[:0]; slices.ContainsFunc(ops, func(o Op) bool { return o.Crashed }) { // otherwise both stay equal
+	t.ops = ops[:0] // if nothing is removed, both share their memory
+	if slices.ContainsFunc(ops, func(o Op) bool { return o.Crashed }) {
 		t.ops = make([]Op, 0, len(ops))
 	}
+	place := make([]int32, len(ops)) // the new numbers of the remaining operations
 	for i, o := range ops {
 		if i > 0 && o.Call < ops[i-1].Call {
 			return nil, fmt.Errorf("index operations: operation %d is called before the one in front of it", i)

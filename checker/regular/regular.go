@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/checker"
+	"github.com/capstan-dev/capstan/checker/internal/versions"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
 )
@@ -57,10 +58,8 @@ func (regular) Name() string { return "regular" }
 // write is the write of one value.
 type write struct {
 	history.Pair
-	value     json.RawMessage
-	began     time.Duration
-	ended     time.Duration // history.Forever if the write was not acknowledged
-	ambiguous bool          // the value was written several times
+	versions.Version // only the acknowledgement makes the value visible
+	value            json.RawMessage
 }
 
 // Check judges the history of one key.
@@ -70,7 +69,7 @@ func (regular) Check(ctx context.Context, h *history.History) (checker.Result, e
 		return checker.Result{}, err
 	}
 	names := jsonvalue.NewNames()
-	writes := map[int32]*write{names.NumberOf(nil): {began: -1, ended: -1}} // the initial value
+	writes := map[int32]*write{names.NumberOf(nil): {Version: versions.Initial()}}
 	var acknowledged []*write
 	for _, p := range pairs {
 		w, err := writeOf(p)
@@ -83,9 +82,9 @@ func (regular) Check(ctx context.Context, h *history.History) (checker.Result, e
 		if n := names.NumberOf(w.value); writes[n] == nil {
 			writes[n] = w
 		} else {
-			writes[n].ambiguous = true
+			writes[n].Sets++
 		}
-		if w.ended < history.Forever {
+		if w.VisibleAt < history.Forever {
 			acknowledged = append(acknowledged, w)
 		}
 	}
@@ -101,11 +100,11 @@ func (regular) Check(ctx context.Context, h *history.History) (checker.Result, e
 		}
 		w, next := writes[names.NumberOf(p.Complete.Value)], newest(p.Invoke.Time)
 		switch {
-		case w == nil || w.began > p.Complete.Time:
+		case w == nil || w.Call > p.Complete.Time:
 			found.Add("phantom", func() string {
 				return fmt.Sprintf("%s returned %s at %s, but nobody had begun to write this value", describe(p), p.Complete.Value, checker.FormatTime(p.Complete.Time))
 			}, p.Invoke, p.Complete)
-		case !w.ambiguous && next != nil && next.began > w.ended:
+		case next != nil && w.OlderThan(&next.Version):
 			found.Add("stale", func() string { return explainStale(p, w, next) }, p.Invoke, p.Complete, w.Invoke, w.Complete, next.Invoke, next.Complete)
 		}
 	}
@@ -118,7 +117,7 @@ func (regular) Check(ctx context.Context, h *history.History) (checker.Result, e
 // writeOf returns the write of an operation, or nil if the operation certainly
 // wrote nothing.
 func writeOf(p history.Pair) (*write, error) {
-	w := &write{Pair: p, began: p.Invoke.Time, ended: history.Forever}
+	w := &write{Pair: p, Version: versions.Version{Call: p.Invoke.Time, VisibleAt: history.Forever, Sets: 1}}
 	switch p.F() {
 	case "read":
 		return nil, nil
@@ -137,7 +136,7 @@ func writeOf(p history.Pair) (*write, error) {
 	case history.Fail:
 		return nil, nil
 	case history.OK:
-		w.ended = p.Complete.Time
+		w.VisibleAt = p.Complete.Time
 	}
 	return w, p.Repeats()
 }
@@ -145,15 +144,15 @@ func writeOf(p history.Pair) (*write, error) {
 // newestOf returns a function that finds the newest value that was acknowledged
 // before a time. The newest value is the one whose write began last.
 func newestOf(acknowledged []*write) func(time.Duration) *write {
-	slices.SortStableFunc(acknowledged, func(a, b *write) int { return cmp.Compare(a.ended, b.ended) })
+	slices.SortStableFunc(acknowledged, func(a, b *write) int { return cmp.Compare(a.VisibleAt, b.VisibleAt) })
 	newest := slices.Clone(acknowledged)
 	for i := 1; i < len(newest); i++ {
-		if newest[i-1].began > newest[i].began {
+		if newest[i-1].Call > newest[i].Call {
 			newest[i] = newest[i-1]
 		}
 	}
 	return func(t time.Duration) *write {
-		n, _ := slices.BinarySearchFunc(acknowledged, t, func(w *write, t time.Duration) int { return cmp.Compare(w.ended, t) })
+		n, _ := slices.BinarySearchFunc(acknowledged, t, func(w *write, t time.Duration) int { return cmp.Compare(w.VisibleAt, t) })
 		if n == 0 {
 			return nil
 		}
@@ -164,11 +163,11 @@ func newestOf(acknowledged []*write) func(time.Duration) *write {
 func explainStale(read history.Pair, old, next *write) string {
 	before := "the initial value"
 	if old.Complete != nil {
-		before = fmt.Sprintf("which %s had written by %s", describe(old.Pair), checker.FormatTime(old.ended))
+		before = fmt.Sprintf("which %s had written by %s", describe(old.Pair), checker.FormatTime(old.VisibleAt))
 	}
 	return fmt.Sprintf("%s returned %s, %s. But %s had replaced this value with %s between %s and %s, before the read began at %s",
 		describe(read), read.Complete.Value, before, describe(next.Pair), next.value,
-		checker.FormatTime(next.began), checker.FormatTime(next.ended), checker.FormatTime(read.Invoke.Time))
+		checker.FormatTime(next.Call), checker.FormatTime(next.VisibleAt), checker.FormatTime(read.Invoke.Time))
 }
 
 func describe(p history.Pair) string {

@@ -1,5 +1,6 @@
 // Package versions defines when a value of a register is certainly older than
-// another one. The measures of stale reads and of lost writes both build on this.
+// another one. The measures of stale reads and of lost writes build on this, and so
+// does the check of regular registers.
 //
 // A value is visible from the time when the first operation that wrote, returned or
 // found it ended. A value u is older than v if u was visible before the write of v
@@ -38,6 +39,9 @@ type Version struct {
 	From            int32         // the value that its write replaced, if that was a cas; else -1
 }
 
+// Initial returns the version with which a register begins.
+func Initial() Version { return Version{Call: -1, VisibleAt: -1, Sets: 1, From: -1} }
+
 // Observation is a read of a value, or a cas that found it.
 type Observation struct {
 	Value, Op  int32
@@ -60,7 +64,7 @@ func Read(ctx context.Context, t *history.Table, key int, init json.RawMessage, 
 	half := t.Len(key)/2 + 16
 	r := &Register{Names: jsonvalue.NamesFor(half), Versions: make([]Version, 0, half), Observations: make([]Observation, 0, half), Writes: make([]Write, 0, half)}
 	first := r.numberOf(init)
-	r.Versions[first] = Version{Call: -1, VisibleAt: -1, Sets: 1, From: -1}
+	r.Versions[first] = Initial()
 	for op := range int32(t.Len(key)) {
 		if op%4096 == 0 && ctx.Err() != nil {
 			break
