@@ -11,6 +11,7 @@ import (
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/harness/catalog"
+	"github.com/capstan-dev/capstan/internal/testneeds"
 	"github.com/capstan-dev/capstan/reports"
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/targettest"
@@ -29,7 +30,8 @@ const enoughOK = 20
 // TestEachTopologyUnderPartition runs every topology that is available here for
 // 15 seconds, with a partition, up to its report. The faults must be proven,
 // and operations must succeed. No promise may be refuted, and nothing may be
-// left behind. This takes minutes, and needs CAPSTAN_REQUIRE=docker.
+// left behind. This takes minutes, and needs CAPSTAN_REQUIRE=docker. The large
+// clusters of Cassandra also need `night`, because they starve all other tests.
 func TestEachTopologyUnderPartition(t *testing.T) {
 	eng := targettest.Engine(t)
 	slots := make(chan struct{}, atOnce)
@@ -41,6 +43,9 @@ func TestEachTopologyUnderPartition(t *testing.T) {
 		t.Run(target.Name()+"/"+top.Name, func(t *testing.T) {
 			t.Parallel()
 			if target.Name() == "cassandra" {
+				if top.Nodes > 3 {
+					testneeds.Asked(t, testneeds.Night)
+				}
 				cassandra.Lock()
 				defer cassandra.Unlock()
 			}

@@ -9,7 +9,9 @@ import (
 )
 
 func TestConform(t *testing.T) { targettest.Run(t, cassandra.Target{}, "rf3") }
+
 func TestConformPlain(t *testing.T) {
+	testneeds.Asked(t, testneeds.Night)
 	targettest.Run(t, cassandra.Target{}, "rf3", "read=QUORUM", "write=QUORUM", "cas=lwt", "set=collection", "timestamps=server")
 }
 

@@ -31,6 +31,11 @@ func TestConform(t *testing.T) {
 		{topology: "semisync", levels: []string{"timeout=never"}},
 		{topology: "galera", levels: []string{"wsrep_sync_wait=1", "eviction=fast"}},
 	} {
-		t.Run(c.topology, func(t *testing.T) { targettest.Run(t, mysql.Target{}, c.topology, c.levels...) })
+		t.Run(c.topology, func(t *testing.T) {
+			if c.topology == "async" { // its client is that of the next topology
+				testneeds.Asked(t, testneeds.Night)
+			}
+			targettest.Run(t, mysql.Target{}, c.topology, c.levels...)
+		})
 	}
 }

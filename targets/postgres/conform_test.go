@@ -19,6 +19,11 @@ func TestConform(t *testing.T) {
 		{topology: "sync"},
 		{topology: "patroni", levels: []string{"timing=fast", "synchronous_mode=on"}},
 	} {
-		t.Run(c.topology, func(t *testing.T) { targettest.Run(t, postgres.Target{}, c.topology, c.levels...) })
+		t.Run(c.topology, func(t *testing.T) {
+			if c.topology == "async" { // its client is that of the next topology
+				testneeds.Asked(t, testneeds.Night)
+			}
+			targettest.Run(t, postgres.Target{}, c.topology, c.levels...)
+		})
 	}
 }
