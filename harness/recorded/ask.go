@@ -275,11 +275,9 @@ func (a *asker) keyInValue() error {
 }
 
 // beforeItsWrite returns an error if a value was read before another client wrote it. No
-// system can do this, but times of several clocks look like this. The clocks do not matter
-// if the file has its events in order.
+// system can do this, but times of several clocks look like this.
 func (a *asker) beforeItsWrite() error {
-	byTimes := a.h.Sorted == "times" || a.h.Answers != nil
-	if !strings.HasSuffix(a.m.Name, "register") || !byTimes || slices.Contains(consistency.Models(), a.o.Consistency) { // these use no times
+	if !strings.HasSuffix(a.m.Name, "register") || a.h.Timeless() || isOneLog(a.h) || slices.Contains(consistency.Models(), a.o.Consistency) { // these use no times
 		return nil
 	}
 	for _, u := range a.unexplained() {
@@ -288,6 +286,20 @@ func (a *asker) beforeItsWrite() error {
 		}
 	}
 	return nil
+}
+
+// isOneLog reports whether one program has put the events of all clients in order, so that
+// their clocks do not matter. If each client's events stand together, they may be several logs.
+func isOneLog(h *history.History) bool {
+	if h.Sorted == "times" || h.Answers != nil {
+		return false
+	}
+	seen, last := map[int]bool{}, history.Nemesis
+	return slices.ContainsFunc(h.Events, func(e history.Event) bool {
+		returned := seen[e.Process] && e.Process != last
+		seen[e.Process], last = true, e.Process
+		return returned
+	})
 }
 
 var provesNothing = regexp.MustCompile(`(?i)time[d -]*out|deadline|reset|broken pipe|\beof\b|cancel|\b50[0234]\b|internal server error`)

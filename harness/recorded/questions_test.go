@@ -55,16 +55,19 @@ func TestRareQuestions(t *testing.T) {
 }
 
 func TestReadBeforeItsWrite(t *testing.T) {
-	const read = "{:time 1 :process 0 :type :invoke :f :read}\n{:time 2 :process 0 :type :ok :f :read :value 7}\n"
-	const write = "{:time 3 :process 1 :type :invoke :f :write :value 7}\n{:time 4 :process 1 :type :ok :f :write :value 7}\n"
+	call := func(time, process int, f string, value int) string {
+		return fmt.Sprintf("{:time %d :process %d :type :invoke :f :%s :value %d}\n{:time %d :process %[2]d :type :ok :f :%[3]s :value %[4]d}\n", time, process, f, value, time+1)
+	}
+	read, write, again := call(1, 0, "read", 7), call(3, 1, "write", 7), call(5, 0, "read", 7)
 	for _, c := range []struct {
 		name, text string
 		asWritten  bool
 		want       string
 	}{
-		{"one log", read + write, false, "invalid"},
-		{"two logs", write + read, false, "unknown"},
-		{"two logs with one clock", write + read, true, "invalid"},
+		{"one log", read + write + again, false, "invalid"},
+		{"two logs", read + again + write, false, "unknown"},
+		{"two logs whose times ascend", read + write, false, "unknown"},
+		{"two logs with one clock", read + write, true, "invalid"},
 	} {
 		if verdict, said := judge(t, c.text, recorded.Options{Nil: "absent", AsWritten: c.asWritten}); verdict != c.want {
 			t.Errorf("%s: %s, want %s\n%s", c.name, verdict, c.want, said)
