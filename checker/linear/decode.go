@@ -32,7 +32,7 @@ func (x *object[S, In, Out]) open(k *keyCalls, v verbs, decode func(call) (In, O
 	return x, err
 }
 
-// The type `verbs` holds the operation names that a model accepts. Error messages list only `usual`.
+// A model accepts the operation names in both lists. Error messages show only the first list.
 type verbs struct{ usual, also []string }
 
 func verbsOf(usual ...string) verbs { return verbs{usual: usual} }

@@ -42,8 +42,8 @@ func (o Options) ask(ctx context.Context, m Model, h *history.History, t *histor
 	return a.notFound()
 }
 
-// doubt returns the first error of some questions that rest on a guess about the meaning of
-// a history. If the error asks for a change of the file, a note names the other way.
+// doubt asks the questions in turn, and returns the first error. With AsWritten, it asks none.
+// An error about an event names no option, so doubt adds a note about --as-written.
 func (o Options) doubt(questions ...func() error) error {
 	if o.AsWritten {
 		return nil
@@ -119,8 +119,8 @@ func (a *asker) whichModel() error {
 	return nil
 }
 
-// listInText asks about an answer like "[a, b]" or "a;b" if the model kv was guessed. Many
-// programs write a list in this way, but no argument has such punctuation.
+// listInText returns an error if the model kv was only guessed, and an answer looks like a
+// list: "[a, b]" or "a;b". Punctuation counts only if no client has written it.
 func (a *asker) listInText() error {
 	if a.o.Model != "" || a.m.Name != "kv" {
 		return nil
@@ -277,28 +277,25 @@ func (a *asker) keyInValue() error {
 // beforeItsWrite returns an error if a value was read before another client wrote it. No
 // system can do this, but times of several clocks look like this.
 func (a *asker) beforeItsWrite() error {
-	if !strings.HasSuffix(a.m.Name, "register") || a.h.Timeless() || isOneLog(a.h) || slices.Contains(consistency.Models(), a.o.Consistency) { // these use no times
+	if !strings.HasSuffix(a.m.Name, "register") || a.h.Timeless() || slices.Contains(consistency.Models(), a.o.Consistency) { // these use no times
 		return nil
 	}
 	for _, u := range a.unexplained() {
 		if w := u.later; w != nil && w.F == "write" && w.Process != u.Process {
+			if inOneLog(a.h, u.Event, w) {
+				return nil // this violation is certain
+			}
 			return &history.MalformedError{Event: *u.Event, Msg: fmt.Sprintf("time: %.60s was read before it was written in line %d; want times of one clock", u.value, w.Line)}
 		}
 	}
 	return nil
 }
 
-// isOneLog reports whether one program has put the events of all clients in order, so that
-// their clocks do not matter. If each client's events stand together, they may be several logs.
-func isOneLog(h *history.History) bool {
-	if h.Sorted == "times" || h.Answers != nil {
-		return false
-	}
-	seen, last := map[int]bool{}, history.Nemesis
-	return slices.ContainsFunc(h.Events, func(e history.Event) bool {
-		returned := seen[e.Process] && e.Process != last
-		seen[e.Process], last = true, e.Process
-		return returned
+// inOneLog reports whether the file itself shows that a read came before a write, without
+// any clock. This is so if the lines of both clients are mixed, and were not sorted by time.
+func inOneLog(h *history.History, read, write *history.Event) bool {
+	return h.Sorted != "times" && h.Answers == nil && slices.ContainsFunc(h.Events, func(e history.Event) bool {
+		return e.Process == read.Process && e.Index > write.Index || e.Process == write.Process && e.Index < read.Index
 	})
 }
 

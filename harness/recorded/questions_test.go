@@ -67,6 +67,7 @@ func TestReadBeforeItsWrite(t *testing.T) {
 		{"one log", read + write + again, false, "invalid"},
 		{"two logs", read + again + write, false, "unknown"},
 		{"two logs whose times ascend", read + write, false, "unknown"},
+		{"two logs, the first with two clients", read + call(3, 2, "write", 8) + call(5, 0, "read", 8) + call(7, 1, "write", 7), false, "unknown"},
 		{"two logs with one clock", read + write, true, "invalid"},
 	} {
 		if verdict, said := judge(t, c.text, recorded.Options{Nil: "absent", AsWritten: c.asWritten}); verdict != c.want {

@@ -32,7 +32,7 @@ func TestConform(t *testing.T) {
 		{topology: "galera", levels: []string{"wsrep_sync_wait=1", "eviction=fast"}},
 	} {
 		t.Run(c.topology, func(t *testing.T) {
-			if c.topology == "async" { // its client is that of the next topology
+			if c.topology == "async" { // semisync tests the same client
 				testneeds.Asked(t, testneeds.Night)
 			}
 			targettest.Run(t, mysql.Target{}, c.topology, c.levels...)

@@ -20,7 +20,7 @@ func TestConform(t *testing.T) {
 		{topology: "patroni", levels: []string{"timing=fast", "synchronous_mode=on"}},
 	} {
 		t.Run(c.topology, func(t *testing.T) {
-			if c.topology == "async" { // its client is that of the next topology
+			if c.topology == "async" { // sync tests the same client
 				testneeds.Asked(t, testneeds.Night)
 			}
 			targettest.Run(t, postgres.Target{}, c.topology, c.levels...)
