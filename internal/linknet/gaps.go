@@ -30,11 +30,15 @@ func (w *Network) MarkAway(node string, ended *agent.Pipe, since time.Time) {
 		return
 	}
 	w.putMember(&Member{Name: node})
-	if w.gaps.since == nil {
-		w.gaps = gaps{map[string]time.Time{}, map[string]time.Duration{}}
+	w.gaps.open(node, since)
+}
+
+func (g *gaps) open(node string, since time.Time) {
+	if g.since == nil {
+		*g = gaps{map[string]time.Time{}, map[string]time.Duration{}}
 	}
-	if _, open := w.gaps.since[node]; !open {
-		w.gaps.since[node] = since
+	if _, open := g.since[node]; !open {
+		g.since[node] = since
 	}
 }
 
@@ -51,7 +55,12 @@ func (w *Network) endIsAbsent(ctx context.Context, l cluster.Link) bool {
 
 // countGaps counts the gaps in the state that was wanted until now. If all agents
 // have committed their rules, their gaps end. The caller holds w.mu.
-func (w *Network) countGaps(committed bool) {
+func (w *Network) countGaps(asked time.Time, committed bool) {
+	for _, m := range w.members() {
+		if m.Agent.IsGone() { // the request for the new state was the first to find out
+			w.gaps.open(m.Name, asked)
+		}
+	}
 	now := time.Now()
 	for node, since := range w.gaps.since {
 		concerns := func(l cluster.Link) bool { return (l.From == node || l.To == node) && isDisturbed(w.want, l) }

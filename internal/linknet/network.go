@@ -253,7 +253,7 @@ func (w *Network) applyState(ctx context.Context, state *cluster.LinkState) erro
 	})
 	t.Committed = time.Since(t.At)
 	t.Skew = timeSpan(stamps)
-	w.countGaps(committed == nil)
+	w.countGaps(t.At, committed == nil)
 	w.want = want
 	if err := errors.Join(loaded, committed); err != nil {
 		return err
