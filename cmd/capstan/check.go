@@ -228,7 +228,8 @@ func verdictCode(v checker.Verdict) int {
 func (a *app) checkFile(path string, o recorded.Options, report string) (res reports.Results, reported bool, err error) {
 	p := a.err.followRun("checking " + path + ": ")
 	defer p.close()
-	if dir, ok := runDirOf(path); ok && o.Model == "" {
+	dir, isRun := runDirOf(path)
+	if isRun && o.Model == "" {
 		run, err := catalog.All().Judge(a.stop, dir, harness.Limits{Timeout: o.Timeout, Memory: o.Memory, Step: p.Step})
 		run.Results.File = path
 		return run.Results, false, err
@@ -243,6 +244,9 @@ func (a *app) checkFile(path string, o recorded.Options, report string) (res rep
 	}
 	defer f.Close()
 	o.Note = func(s string) { fmt.Fprintf(a.err, "note: %s\n", s) }
+	if info, err := plan.Dir(dir).ReadInfo(); err == nil && info.Recorded != nil {
+		o.Note(fmt.Sprintf("%s: this check uses only the options that you give now; the stored verdict is that of: %s", oneLine(dir), oneLine(info.Command)))
+	}
 	if report != "" {
 		o = o.ForReport()
 	}
