@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -313,7 +314,9 @@ func (s *historyBuilder) addCall(r *record) error {
 	if r.Process == Nemesis {
 		begin.Kind, begin.F, end.Kind, end.F = Info, "start-"+r.F, Info, "stop-"+r.F
 	} else if r.Kind != OK {
-		end.Value = c.in
+		if r.Kind != Fail || !isCAS(r.F) || !reportsFound(c.in, c.out) {
+			end.Value = c.in
+		}
 	} else if string(c.out) == "true" && isCAS(r.F) {
 		end.Value = c.in
 	} else if string(c.out) == "false" && isCAS(r.F) {
@@ -331,6 +334,18 @@ func (s *historyBuilder) addCall(r *record) error {
 
 func isCAS(f string) bool {
 	return slices.Contains([]string{"cas", "compareandset", "compareandswap"}, foldName(f))
+}
+
+// reportsFound reports whether the answer of a cas is its argument with the value that it
+// found: [old, new, found], perhaps after a key.
+func reportsFound(in, out json.RawMessage) bool {
+	begin, list := bytes.CutSuffix(in, []byte("]"))
+	if list && bytes.HasPrefix(out, slices.Concat(begin, []byte(","))) {
+		return true
+	}
+	key, in, keyed := SplitPair(in)
+	same, out, pair := SplitPair(out)
+	return keyed && pair && bytes.Equal(key, same) && reportsFound(in, out)
 }
 
 // sortCalls sorts the events of whole calls by their times, and subtracts the

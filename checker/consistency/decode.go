@@ -22,6 +22,9 @@ type Options struct {
 	Linearizable string
 	// Memory limits the size of the vector clocks in bytes. 0 means 256 MiB.
 	Memory int64
+	// IgnoreFailedCAS leaves out a failed compare-and-set even if it reports the value
+	// that it found.
+	IgnoreFailedCAS bool
 }
 
 const defaultMemory = 256 << 20
@@ -121,7 +124,8 @@ func (in *Input) decodeValues(op *Op, t *history.Table, key int, p history.Pair,
 		op.Set = in.values.NumberOf(arg)
 		return outcome != history.Fail, nil
 	case "cas":
-		return in.decodeCAS(op, t, key, p)
+		use, err = in.decodeCAS(op, t, key, p)
+		return use && (outcome != history.Fail || !o.IgnoreFailedCAS), err
 	}
 	return false, fmt.Errorf("event %d has f %q, want read, write or cas", p.Invoke.Index, p.Invoke.F)
 }

@@ -72,7 +72,22 @@ func (x *object[S, In, Out]) follow(c Certificate) error {
 			assumed[i] = out
 		}
 	}
-	return spec.Verify(x.ops, order, assumed, x.model.Object())
+	object, answered, impossible := x.model.Object(), 0, false
+	err := spec.Verify(x.ops, order, assumed, func(in In, out Out) bool {
+		if impossible = !object(in, out); !impossible {
+			answered++
+		}
+		return !impossible
+	})
+	if !impossible {
+		return err
+	}
+	e := x.calls.callAt(int(x.at[order[answered]])).Invoke
+	where := fmt.Sprintf("event %d", e.Index)
+	if e.Line > 0 {
+		where = fmt.Sprintf("line %d", e.Line)
+	}
+	return fmt.Errorf("verify linearization: entry %d: the %s in %s cannot have its answer there; want the model and the options of the check that wrote the certificate", answered, e.F, where)
 }
 
 // writeCertificate writes the certificate of a key to Options.Certificates.

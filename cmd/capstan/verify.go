@@ -27,6 +27,9 @@ func (a *app) withCertificates(file string, histories []string, o recorded.Optio
 	if len(histories) != 1 {
 		return usage("--certificate goes with one history, not %d", len(histories))
 	}
+	if holdsHistory(file, histories[0], o) {
+		return withCode(exitData, fmt.Errorf("--certificate %s would overwrite a history; choose another file", file))
+	}
 	f, err := os.Create(file)
 	if err != nil {
 		return withCode(exitData, fmt.Errorf("create certificate: %w", err))
@@ -41,6 +44,24 @@ func (a *app) withCertificates(file string, histories []string, o recorded.Optio
 		fmt.Fprintf(a.err, "note: %s is empty: %s\n", file, onlyLinearizable)
 	}
 	return err
+}
+
+// holdsHistory reports whether a file is the history under check, or can be read as another one.
+func holdsHistory(file, checked string, o recorded.Options) bool {
+	info, err := os.Stat(file)
+	if err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	if other, err := os.Stat(checked); err == nil && os.SameFile(info, other) {
+		return true
+	}
+	f, err := history.OpenFile(file)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	h, _, _ := f.Read(o.Ignore...) // a damaged history is worth keeping, too
+	return h != nil && len(h.Events) > 0
 }
 
 func (a *app) verifyCommand() *cobra.Command {

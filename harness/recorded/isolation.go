@@ -86,10 +86,15 @@ func versionOrders(b []byte) (map[string][]string, error) {
 			}
 			key = string(quoted)
 		}
+		seen := map[string]bool{}
 		for _, v := range values {
 			if v, err = history.Canonical(v); err != nil {
 				return nil, fmt.Errorf("key %s: %w", key, err)
 			}
+			if seen[string(v)] {
+				return nil, fmt.Errorf("key %s has the value %.60s twice; want each value once, the oldest first", key, v)
+			}
+			seen[string(v)] = true
 			orders[key] = append(orders[key], string(v))
 		}
 	}

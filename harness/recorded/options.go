@@ -192,7 +192,7 @@ func (o Options) staleness() staleness.Options {
 // The method models returns the options for the consistency models that are
 // weaker than linearizability.
 func (o Options) models() consistency.Options {
-	return consistency.Options{Init: json.RawMessage(o.Init), IgnoreNilReads: o.nilMatchesAny(), Memory: o.Memory}
+	return consistency.Options{Init: json.RawMessage(o.Init), IgnoreNilReads: o.nilMatchesAny(), IgnoreFailedCAS: o.FailedCAS == linear.FailedDrop, Memory: o.Memory}
 }
 
 // checker returns the checker of a model.
