@@ -22,8 +22,7 @@ type Options struct {
 	Linearizable string
 	// Memory limits the size of the vector clocks in bytes. 0 means 256 MiB.
 	Memory int64
-	// IgnoreFailedCAS leaves out a failed compare-and-set even if it reports the value
-	// that it found.
+	// IgnoreFailedCAS leaves out every failed compare-and-set.
 	IgnoreFailedCAS bool
 }
 
@@ -141,9 +140,8 @@ func (in *Input) decodeCAS(op *Op, t *history.Table, key int, p history.Pair) (u
 		op.See, op.Set = in.values.NumberOf(from), in.values.NumberOf(to)
 		return true, nil
 	}
-	var parts []json.RawMessage
-	if v := t.Value(key, p.Complete); len(v) > 1 && v[0] == '[' && json.Unmarshal(v, &parts) == nil && len(parts) == 3 {
-		op.See = in.values.NumberOf(parts[2])
+	if found, ok := jsonvalue.Third(t.Value(key, p.Complete)); ok {
+		op.See = in.values.NumberOf(found)
 		return true, nil
 	}
 	in.LeftOut++

@@ -72,22 +72,20 @@ func (x *object[S, In, Out]) follow(c Certificate) error {
 			assumed[i] = out
 		}
 	}
-	object, answered, impossible := x.model.Object(), 0, false
+	object, entry, fits := x.model.Object(), -1, true
 	err := spec.Verify(x.ops, order, assumed, func(in In, out Out) bool {
-		if impossible = !object(in, out); !impossible {
-			answered++
-		}
-		return !impossible
+		entry, fits = entry+1, object(in, out)
+		return fits
 	})
-	if !impossible {
+	if fits {
 		return err
 	}
-	e := x.calls.callAt(int(x.at[order[answered]])).Invoke
+	e := x.calls.callAt(int(x.at[order[entry]])).Invoke
 	where := fmt.Sprintf("event %d", e.Index)
 	if e.Line > 0 {
 		where = fmt.Sprintf("line %d", e.Line)
 	}
-	return fmt.Errorf("verify linearization: entry %d: the %s in %s cannot have its answer there; want the model and the options of the check that wrote the certificate", answered, e.F, where)
+	return fmt.Errorf("verify linearization: entry %d: the %s in %s cannot have its answer there; want the model and the options of the check that wrote the certificate", entry, e.F, where)
 }
 
 // writeCertificate writes the certificate of a key to Options.Certificates.

@@ -1,7 +1,6 @@
 package linear
 
 import (
-	"encoding/json"
 	"slices"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/register"
@@ -107,20 +106,12 @@ func (k *keyCalls) decodeCAS(c call, values *jsonvalue.Names) (in register.In, o
 	if !c.failed() {
 		return in, register.Out{OK: true}, true, nil
 	}
-	if seen, ok := valueSeenByFailedCAS(c.out); ok && k.o.FailedCAS != FailedDrop {
+	if seen, ok := jsonvalue.Third(c.out); ok && k.o.FailedCAS != FailedDrop {
 		out.V = values.NumberOf(seen)
 		return in, out, true, nil
 	}
 	out.V = register.Opaque
 	return in, out, k.o.FailedCAS == FailedMismatch || k.o.FailedCAS == "" && c.Complete.Unmet(), nil
-}
-
-// valueSeenByFailedCAS returns the value that a failed cas found, and whether
-// the completion reports it.
-func valueSeenByFailedCAS(out json.RawMessage) (seen json.RawMessage, ok bool) {
-	n := 0
-	jsonvalue.Elements(out, func(v json.RawMessage) { seen, n = v, n+1 })
-	return seen, n == 3
 }
 
 // relaxCAS turns a successful cas into a write of its new value.

@@ -245,7 +245,7 @@ func (a *app) checkFile(path string, o recorded.Options, report string) (res rep
 	defer f.Close()
 	o.Note = func(s string) { fmt.Fprintf(a.err, "note: %s\n", s) }
 	if info, err := plan.Dir(dir).ReadInfo(); err == nil && info.Recorded != nil {
-		o.Note(fmt.Sprintf("%s: this check uses only the options that you give now; the stored verdict is that of: %s", oneLine(dir), oneLine(info.Command)))
+		o.Note(fmt.Sprintf("%s: this check does not repeat earlier options; the report was made by: %s", oneLine(dir), oneLine(info.Command)))
 	}
 	if report != "" {
 		o = o.ForReport()

@@ -58,7 +58,7 @@ func TestCallsOfThePage(t *testing.T) {
 	if _, err := os.Stat("report/report.html"); err != nil {
 		t.Error(err)
 	}
-	const first = "the stored verdict is that of: capstan check calls.jsonl --report report"
+	const first = "the report was made by: capstan check calls.jsonl --report report"
 	for path, noted := range map[string]bool{"report": true, "report/history.jsonl": true, "calls.jsonl": false} {
 		errs.Reset()
 		if code := execute([]string{"check", path, "--consistency", "sequential"}, &out, &errs); code != exitValid || strings.Contains(errs.String(), first) != noted {

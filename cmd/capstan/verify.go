@@ -46,7 +46,7 @@ func (a *app) withCertificates(file string, histories []string, o recorded.Optio
 	return err
 }
 
-// holdsHistory reports whether a file is the history under check, or can be read as another one.
+// holdsHistory reports whether a file contains a history. The checked file always counts as one.
 func holdsHistory(file, checked string, o recorded.Options) bool {
 	info, err := os.Stat(file)
 	if err != nil || !info.Mode().IsRegular() {

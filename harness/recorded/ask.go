@@ -291,8 +291,8 @@ func (a *asker) beforeItsWrite() error {
 	return nil
 }
 
-// inOneLog reports whether the file itself shows that a read came before a write, without
-// any clock. This is so if the lines of both clients are mixed, and were not sorted by time.
+// inOneLog reports whether the reader and the writer share a log: their lines are interleaved
+// in the file. The order of the lines then needs no clock.
 func inOneLog(h *history.History, read, write *history.Event) bool {
 	return h.Sorted != "times" && h.Answers == nil && slices.ContainsFunc(h.Events, func(e history.Event) bool {
 		return e.Process == read.Process && e.Index > write.Index || e.Process == write.Process && e.Index < read.Index

@@ -42,8 +42,8 @@ type Options struct {
 	// that are written as texts as numbers.
 	Rename      map[string]string
 	TextNumbers bool
-	// AsWritten turns off the errors that rest on a guess about the author's intent, for
-	// example that the value "a=1" contains a key.
+	// AsWritten takes the history literally. Otherwise, Check refuses a history that seems to
+	// mean something else. For example, the value "a=1" seems to contain a key.
 	AsWritten bool
 	// Total is the sum of all accounts of a bank. If Total is nil, the check
 	// uses the total that most reads have.

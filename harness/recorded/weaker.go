@@ -2,7 +2,6 @@ package recorded
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -14,9 +13,8 @@ import (
 	"github.com/capstan-dev/capstan/internal/number"
 )
 
-// weaker checks a model that linearizability implies. Its own check cannot decide a history
-// in which values repeat, or in which a cas only tells which value it did not find. The check
-// of linearizability often can.
+// weaker checks a model that linearizability implies. The model's own check cannot judge
+// repeated values or blind mismatches. Such a history is valid if it is linearizable.
 type weaker struct {
 	checker.Checker
 	linearizable checker.Checker
@@ -38,11 +36,12 @@ func (o Options) weakerThan(model string) (checker.Checker, error) {
 func (w weaker) Check(ctx context.Context, h *history.History) (checker.Result, error) {
 	res, err := w.Checker.Check(ctx, h)
 	if err == nil && res.Verdict == checker.Valid {
-		if n := w.blindMismatches(h); n > 0 && checker.Run(ctx, w.linearizable, h).Verdict != checker.Valid {
+		n, err := w.blindMismatches(h)
+		if n > 0 && checker.Run(ctx, w.linearizable, h).Verdict != checker.Valid {
 			res.Verdict = checker.Unknown
 			res.Reason = fmt.Sprintf("%s is not decided: the value that a failed cas found is missing in %s; want [old, new, found] as its answer, or use --failed-cas drop to judge the other calls", w.Name(), number.Of(n, "call"))
 		}
-		return res, nil
+		return res, err
 	}
 	if err != nil || res.Verdict != checker.Unknown || checker.Run(ctx, w.linearizable, h).Verdict != checker.Valid {
 		return res, err
@@ -55,28 +54,26 @@ func (w weaker) Check(ctx context.Context, h *history.History) (checker.Result, 
 	return c.Check(ctx, h)
 }
 
-// blindMismatches returns how many failed cas prove that the register had another value, but
-// do not say which one.
-func (w weaker) blindMismatches(h *history.History) (n int) {
-	mismatch := func(e history.Event) bool {
+// blindMismatches counts the cas that found a wrong value, but do not report that value.
+func (w weaker) blindMismatches(h *history.History) (n int, err error) {
+	isMismatch := func(e history.Event) bool {
 		return e.Kind == history.Fail && e.F == "cas" && (w.failedCAS == linear.FailedMismatch || w.failedCAS == "" && e.Unmet())
 	}
-	if !slices.ContainsFunc(h.Events, mismatch) {
-		return 0
+	if !slices.ContainsFunc(h.Events, isMismatch) {
+		return 0, nil
 	}
 	t, err := history.NewTable(h)
-	if err != nil { // the check has reported it
-		return 0
+	if err != nil {
+		return 0, err
 	}
 	for key := range t.Keys {
 		for call := range t.Len(key) {
-			if e := t.Pair(key, call).Complete; e != nil && mismatch(*e) {
-				parts := 0
-				if jsonvalue.Elements(t.Value(key, e), func(json.RawMessage) { parts++ }); parts != 3 {
+			if e := t.Pair(key, call).Complete; e != nil && isMismatch(*e) {
+				if _, reported := jsonvalue.Third(t.Value(key, e)); !reported {
 					n++
 				}
 			}
 		}
 	}
-	return n
+	return n, nil
 }

@@ -57,7 +57,7 @@ func (w *Network) endIsAbsent(ctx context.Context, l cluster.Link) bool {
 // have committed their rules, their gaps end. The caller holds w.mu.
 func (w *Network) countGaps(asked time.Time, committed bool) {
 	for _, m := range w.members() {
-		if m.Agent.IsGone() { // the request for the new state was the first to find out
+		if m.Agent.IsGone() { // it has died, and nobody has called MarkAway yet
 			w.gaps.open(m.Name, asked)
 		}
 	}

@@ -18,8 +18,7 @@ import (
 	"github.com/capstan-dev/capstan/internal/agent/links"
 )
 
-// fakeAgent agrees to every request. If it dies, nobody can tell before it is asked
-// for the verb `diesAt`, as with a machine that has lost power.
+// fakeAgent agrees to every request. It dies when it gets the verb `diesAt`.
 type fakeAgent struct {
 	*agent.Pipe
 	diesAt atomic.Value

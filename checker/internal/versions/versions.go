@@ -1,6 +1,5 @@
 // Package versions defines when a value of a register is certainly older than
-// another one. The measures of stale reads and of lost writes build on this, and so
-// does the check of regular registers.
+// another one. Stale reads, lost writes and regular registers are all judged by this order.
 //
 // A value is visible from the time when the first operation that wrote, returned or
 // found it ended. A value u is older than v if u was visible before the write of v
