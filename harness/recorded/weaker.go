@@ -1,6 +1,7 @@
 package recorded
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -14,7 +15,7 @@ import (
 )
 
 // weaker checks a model that linearizability implies. The model's own check cannot judge
-// repeated values or blind mismatches. Such a history is valid if it is linearizable.
+// repeated values and some failed cas. Such a history is valid if it is linearizable.
 type weaker struct {
 	checker.Checker
 	linearizable checker.Checker
@@ -36,10 +37,10 @@ func (o Options) weakerThan(model string) (checker.Checker, error) {
 func (w weaker) Check(ctx context.Context, h *history.History) (checker.Result, error) {
 	res, err := w.Checker.Check(ctx, h)
 	if err == nil && res.Verdict == checker.Valid {
-		n, err := w.blindMismatches(h)
-		if n > 0 && checker.Run(ctx, w.linearizable, h).Verdict != checker.Valid {
+		why, err := w.unjudgedCAS(h)
+		if why != "" && checker.Run(ctx, w.linearizable, h).Verdict != checker.Valid {
 			res.Verdict = checker.Unknown
-			res.Reason = fmt.Sprintf("%s is not decided: the value that a failed cas found is missing in %s; want [old, new, found] as its answer, or use --failed-cas drop to judge the other calls", w.Name(), number.Of(n, "call"))
+			res.Reason = fmt.Sprintf("%s is not decided: %s, or use --failed-cas drop to judge the other calls", w.Name(), why)
 		}
 		return res, err
 	}
@@ -54,26 +55,35 @@ func (w weaker) Check(ctx context.Context, h *history.History) (checker.Result, 
 	return c.Check(ctx, h)
 }
 
-// blindMismatches counts the cas that found a wrong value, but do not report that value.
-func (w weaker) blindMismatches(h *history.History) (n int, err error) {
-	isMismatch := func(e history.Event) bool {
-		return e.Kind == history.Fail && e.F == "cas" && (w.failedCAS == linear.FailedMismatch || w.failedCAS == "" && e.Unmet())
-	}
-	if !slices.ContainsFunc(h.Events, isMismatch) {
-		return 0, nil
+// unjudgedCAS describes the failed cas that the model's own check would let pass. The text
+// is empty if there are none.
+func (w weaker) unjudgedCAS(h *history.History) (string, error) {
+	failed := func(e history.Event) bool { return e.Kind == history.Fail && e.F == "cas" }
+	if w.failedCAS == linear.FailedDrop || !slices.ContainsFunc(h.Events, failed) {
+		return "", nil
 	}
 	t, err := history.NewTable(h)
 	if err != nil {
-		return 0, err
+		return "", err
 	}
+	blind := 0
 	for key := range t.Keys {
 		for call := range t.Len(key) {
-			if e := t.Pair(key, call).Complete; e != nil && isMismatch(*e) {
-				if _, reported := jsonvalue.Third(t.Value(key, e)); !reported {
-					n++
-				}
+			p := t.Pair(key, call)
+			if p.Complete == nil || !failed(*p.Complete) {
+				continue
+			}
+			old, _, _ := history.SplitPair(t.Value(key, p.Invoke))
+			switch found, reported := jsonvalue.Third(t.Value(key, p.Complete)); {
+			case reported && bytes.Equal(found, old):
+				return fmt.Sprintf("the cas of event %d failed, although it found the expected value %.60s; want another value in its answer", p.Complete.Index, old), nil
+			case !reported && (w.failedCAS == linear.FailedMismatch || p.Complete.Unmet()):
+				blind++
 			}
 		}
 	}
-	return n, nil
+	if blind == 0 {
+		return "", nil
+	}
+	return fmt.Sprintf("the value that a failed cas found is missing in %s; want [old, new, found] as its answer", number.Of(blind, "call")), nil
 }
