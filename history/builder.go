@@ -40,6 +40,8 @@ type historyBuilder struct {
 	// ended says, for each line, whether it has a whole call with an end.
 	ended  []bool
 	halves [2]record // memory for the events of a whole call
+	// missingKeys is true if some call failed because its key did not exist.
+	missingKeys bool
 	// stream, if set, gets the events in place of the field events.
 	stream *stream
 	progress
@@ -64,6 +66,12 @@ func (s *historyBuilder) add(r *record) error {
 	}
 	if err := s.checkRecord(r); err != nil {
 		return err
+	}
+	if r.Kind == Fail && foundNoKey(&r.Event) {
+		s.missingKeys = true
+	}
+	if s.stream != nil && s.missingKeys {
+		return errNoStream
 	}
 	if s.stream != nil {
 		return s.pass(r)
@@ -150,6 +158,9 @@ func (s *historyBuilder) build(err error) (*History, error) {
 			return &History{}, p
 		}
 		return &History{}, fmt.Errorf("%w%s", err, anywhere)
+	}
+	if s.missingKeys {
+		answerMissingKeys(h)
 	}
 	s.assignTimes(h)
 	h.renumber()

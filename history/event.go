@@ -53,6 +53,9 @@ type Event struct {
 	Kind    Kind
 	// Refusal is the reason why a failed call had no effect.
 	Refusal Refusal
+	// Final marks a read that a test made at its end, after the system had time to
+	// recover, as Jepsen's field final? does.
+	Final bool
 	// Line is the line of the event in the file that it was read from, counted
 	// from 1. Line is 0 if the event was not read from a file.
 	Line int32

@@ -72,6 +72,7 @@ func isNote(name string) (_ bool, beside field) {
 	}
 	switch foldName(name) {
 	case "clockoffsets", "final", "endprocess", "txntype", "operationtype", "isolationseen", "rebalancelog", "position", "link", // fields of Jepsen
+		"pollms",
 		"exception", "exceptions", "err", "errors", "message", "msg", "reason", "cause", "stack", "stacktrace", "trace", "warning", "warnings",
 		"debug", "log", "logs", "meta", "metadata", "sql", "query", "statement", "attempt", "attempts", "retry", "retries",
 		"note", "notes", "comment", "comments", "remark", "remarks", "description",
@@ -181,7 +182,9 @@ func (d *decoder) setOther(r *record, m *member) error {
 		d.first[m.name] = bytes.Clone(m.value)
 	case m.name == "capstan":
 		return checkVersion(m.value)
-	case !m.harmless: // notes that depend on other fields are checked later
+	case isFinalField(m.name):
+		r.Final = string(m.value) == "true"
+	case !m.harmless, m.name == rebalanceLog: // notes that depend on other fields are checked later
 		r.unknown = append(r.unknown, m.name, string(m.value))
 	}
 	return nil
@@ -219,7 +222,7 @@ func (d *decoder) finishRecord(r *record) (name string, err error) {
 		return "type", errors.New("missing, want invoke, ok, fail or info; a record of a whole call needs two times, for example in the fields start and end")
 	}
 	if r.Kind == Fail && r.Refusal == OtherRefusal {
-		r.Refusal = refusalIn(r.Err)
+		r.Refusal = refusalIn(&r.Event)
 	}
 	if r.Refusal != OtherRefusal && r.Kind != Fail && !r.journaled {
 		return "refusal", fmt.Errorf("the operation is %s, but only failed operations have a refusal", r.Kind)
@@ -230,6 +233,9 @@ func (d *decoder) finishRecord(r *record) (name string, err error) {
 		if r.Value, err = d.canonical(r.Value, r.odd); err != nil {
 			return "value", err
 		}
+	}
+	if len(r.unknown) > 0 {
+		r.readKafkaFields()
 	}
 	if r.call != nil {
 		if d.names.inInput {
@@ -245,13 +251,13 @@ func refusalOf(name string) (Refusal, bool) {
 	return Refusal(max(at, 0)), at > 0
 }
 
-// refusalIn returns the reason that an error tells. Histories of the first version have
-// the reason only in the text of the error.
-func refusalIn(err string) Refusal {
+// refusalIn returns the reason that an error tells. Histories of the first version and of
+// Maelstrom have the reason only in the text of the error.
+func refusalIn(e *Event) Refusal {
 	switch {
-	case strings.HasPrefix(err, ErrUnmet.Error()):
+	case strings.HasPrefix(e.Err, ErrUnmet.Error()), foundOtherValue(e):
 		return Unmet
-	case strings.HasPrefix(err, ErrNotOffered.Error()):
+	case strings.HasPrefix(e.Err, ErrNotOffered.Error()):
 		return NotOffered
 	}
 	return OtherRefusal

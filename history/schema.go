@@ -88,6 +88,7 @@ func commonFields() map[string]schema {
 		"key":     withDescription("The independent key that the operation is on. Either all operations have one, or none.", schema{}),
 		"node":    withDescription("The node that the client is connected to.", anyText()),
 		"refusal": withDescription("Why a failed operation had no effect.", schema{"enum": []any{"unmet", "not-offered", "not-connected", nil}}),
+		"final":   withDescription("true marks a read at the end of the test, after the system had time to recover.", schema{}),
 		"error":   withDescription("Why the operation failed, for people.", schema{}),
 	}
 }
