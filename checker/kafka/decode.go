@@ -23,6 +23,7 @@ func (c *check) decodeCall(p history.Pair) error {
 		return nil
 	case "assign", "subscribe":
 		o.subscribes = f == "subscribe"
+		c.subscribers = c.subscribers || o.subscribes
 		c.ops = append(c.ops, o)
 		return nil
 	}
@@ -38,7 +39,7 @@ func (c *check) decodeCall(p history.Pair) error {
 	if !ok && !jsonvalue.IsNull(e.Value) {
 		return malformed()
 	}
-	told, count := p.Outcome() != history.Info, 0
+	told, count := p.Outcome() == history.Fail, 0
 	if o.answered && c.decodePlainPoll(&o, e.Value) {
 		steps, told = []byte(`["poll"]`), true // the loop only needs the invocation, which may name an offset
 	}
@@ -58,7 +59,8 @@ func (c *check) decodeCall(p history.Pair) error {
 	if o.seeks && count > 1 {
 		return fmt.Errorf("event %d (%s %s): [poll key offset] must be the only step of its operation", e.Index, e.Kind, e.F)
 	}
-	c.blind = c.blind || o.asks && !told && !o.seeks
+	o.blind = o.asks && !told && !o.seeks
+	c.blind = c.blind || o.blind
 	c.ops = append(c.ops, o) // it has room for all calls, so messages can point into it
 	return c.indexMessages(&c.ops[len(c.ops)-1])
 }
@@ -98,6 +100,9 @@ func (c *check) decodeStep(o *op, s, asked step, answered *bool) (err error) {
 		return nil
 	case string(s.name) == "abort" && s.n == 0:
 		return nil
+	case string(s.name) == "rebalance" && s.n == 1:
+		c.noteRebalances(o, s.args[0])
+		return nil
 	case string(s.name) == "poll" && (s.n <= 1 || s.n == 2 && asked.n == 2):
 		o.asks = true
 		if string(asked.name) == "poll" && asked.n == 2 {
@@ -111,6 +116,40 @@ func (c *check) decodeStep(o *op, s, asked step, answered *bool) (err error) {
 		return c.decodePoll(o, s.args[0])
 	}
 	return fmt.Errorf("the value has %.60s, want [send key value] or [poll]", s.text)
+}
+
+// noteRebalances records the keys that a log of rebalances names, in any field "keys".
+func (c *check) noteRebalances(o *op, log []byte) {
+	items, isMap := inside(log, '{')
+	if !isMap {
+		items, _ = inside(log, '[')
+	}
+	for len(items) > 0 {
+		var item, keys []byte
+		item, items = cutItem(items)
+		if !isMap || string(item) != `"keys"` {
+			c.noteRebalances(o, item)
+			continue
+		}
+		keys, items = cutItem(items)
+		jsonvalue.Elements(keys, func(key json.RawMessage) { c.rebalanced[rebalance{o.Complete, string(keyName(key))}] = true })
+	}
+}
+
+// assignedKeys returns the names of the keys of an assign, and whether it seeks to their beginning.
+func assignedKeys(o *op) (names map[string]bool, seeks bool) {
+	names = map[string]bool{}
+	list := cmp.Or(o.Invoke, o.Complete).Value
+	for _, e := range []*history.Event{o.Invoke, o.Complete} {
+		var marked struct {
+			Keys json.RawMessage `json:"seek-to-beginning"`
+		}
+		if e != nil && bytes.HasPrefix(e.Value, []byte("{")) && json.Unmarshal(e.Value, &marked) == nil && marked.Keys != nil {
+			list, seeks = marked.Keys, true
+		}
+	}
+	jsonvalue.Elements(list, func(key json.RawMessage) { names[string(keyName(key))] = true })
+	return names, seeks
 }
 
 func sameList(a, b json.RawMessage) bool {
@@ -129,7 +168,7 @@ func (c *check) decodePoll(o *op, answer json.RawMessage) error {
 		list, logs = cutItem(logs)
 		key := c.keyNumber(name)
 		pairs, ok := inside(list, '[')
-		if !ok {
+		if !ok && !jsonvalue.IsNull(list) {
 			return fmt.Errorf("a poll answered %.60s for key %s, want [[offset value] ...]", list, c.logs[key].name)
 		}
 		for len(pairs) > 0 {
@@ -234,17 +273,23 @@ func parseOffset(v json.RawMessage) (int64, error) {
 	return n, nil
 }
 
-// keyNumber returns the number of a key. The keys of JSON objects are strings,
+// keyName returns a key without quotes. The keys of JSON objects are strings,
 // so 1 and "1" are the same key.
-func (c *check) keyNumber(v json.RawMessage) int32 {
-	if len(v) > 1 && v[0] == '"' {
+func keyName(v []byte) []byte {
+	if len(v) < 2 || v[0] != '"' {
+		return v
+	}
+	if bytes.IndexByte(v, '\\') >= 0 {
 		var plain string
-		if bytes.IndexByte(v, '\\') >= 0 && json.Unmarshal(v, &plain) == nil {
-			v = []byte(plain)
-		} else {
-			v = v[1 : len(v)-1]
+		if json.Unmarshal(v, &plain) == nil {
+			return []byte(plain)
 		}
 	}
+	return v[1 : len(v)-1]
+}
+
+func (c *check) keyNumber(v json.RawMessage) int32 {
+	v = keyName(v)
 	n, ok := c.keys[string(v)]
 	if !ok {
 		text := string(v)
@@ -322,6 +367,8 @@ func (c *check) indexMessages(o *op) error {
 			m.polled = o.Complete
 		}
 		m.last = max(m.last, o.Complete.Index)
+		m.consumed = m.consumed || o.Outcome() == history.OK
+		m.maybeConsumed = m.maybeConsumed || o.Outcome() == history.Info
 	}
 	return nil
 }

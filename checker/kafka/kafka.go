@@ -1,8 +1,7 @@
 // Package kafka checks logs that are split into partitions, like those of
 // Kafka. A message is sent to a partition and gets an offset there. Clients
 // poll the messages in the order of their offsets. The package looks for the
-// anomalies of Jepsen's kafka workload, except for cycles of dependencies
-// between transactions.
+// anomalies of Jepsen's kafka workload.
 package kafka
 
 import (
@@ -28,8 +27,11 @@ import (
 //     sent it.
 //   - precommitted-read: a transaction polled a message that it had sent
 //     itself.
-//   - lost-write: a message was acknowledged and never polled, although a
-//     message at a later offset was polled.
+//   - G1c: transactions polled each other's messages, so none can have committed
+//     first. In G1c-realtime, one of them had ended before another one began.
+//   - lost-write: a message was committed and never polled, or only by operations
+//     that failed, although a message at a later offset was polled. A transaction
+//     of unknown outcome is committed if one of its messages was polled.
 //   - poll-skip: a process skipped a message.
 //   - nonmonotonic-poll: a process polled a message again.
 //   - nonmonotonic-send: a process sent two messages, and the later one has the
@@ -38,10 +40,17 @@ import (
 // If one of the last three kinds of anomalies happens within one operation, its
 // name begins with int-.
 //
-// A skipped message is not always an error. A process that subscribes may get
-// other partitions at any time, and may then skip messages or poll them again.
-// A process may also skip messages after a poll of unknown outcome, because
-// this poll may have taken them.
+// A process keeps its position in a key as long as each assign names this key. An
+// operation that fails does not move the position. A process that subscribes may get
+// other partitions between two operations, and may then skip messages or poll them
+// again. A process may also skip messages after a poll of unknown outcome, because
+// this poll may have taken them. The sends of transactions may interleave, so
+// Jepsen's G0 and int-send-skip are no anomalies.
+//
+// Package history moves two fields of Jepsen into the values. An assign with
+// seek-to-beginning? has the value {"seek-to-beginning": keys}. The field
+// rebalance-log becomes a last step [rebalance log]: within this operation, the
+// position may change in the keys that the log names.
 //
 // If neither an acknowledged message nor any later message was polled, the
 // acknowledged message is unseen, and the verdict is unknown. The check takes
@@ -105,7 +114,7 @@ func (k kafka) Check(ctx context.Context, h *history.History) (checker.Result, e
 		return checker.Result{}, err
 	}
 	c := check{kafka: k, blind: h.Cut, names: jsonvalue.NewNames(), keys: map[string]int32{}, shared: map[identity]int32{},
-		ops: make([]op, 0, len(pairs)), messages: make([]message, 0, len(pairs)), small: 4 * int64(len(pairs))}
+		rebalanced: map[rebalance]bool{}, ops: make([]op, 0, len(pairs)), messages: make([]message, 0, len(pairs)), small: 4 * int64(len(pairs))}
 	for i, p := range pairs {
 		if i%4096 == 0 && ctx.Err() != nil {
 			return checker.Result{}, ctx.Err()
@@ -120,6 +129,9 @@ func (k kafka) Check(ctx context.Context, h *history.History) (checker.Result, e
 	c.orderLogs()
 	c.checkMessages()
 	if err := c.checkProcesses(ctx); err != nil {
+		return checker.Result{}, err
+	}
+	if err := c.findCycles(ctx); err != nil {
 		return checker.Result{}, err
 	}
 	if !k.complete {
@@ -142,7 +154,6 @@ func (c *check) result(unsure string) (checker.Result, error) {
 		reason += fmt.Sprintf("; the promise allows the %s", number.Of(c.d.Duplicated, "duplicate"))
 	}
 	res, err := c.found.Result(reason, c.d)
-	res.Notes = []string{"the check does not search for cycles of dependencies between transactions"}
 	switch {
 	case res.Verdict != checker.Valid:
 	case c.d.Acknowledged == 0 || c.d.Polled == 0:
@@ -151,6 +162,9 @@ func (c *check) result(unsure string) (checker.Result, error) {
 		res.Verdict, res.Reason = checker.Unknown, unsure
 	case c.d.Unseen > 0:
 		res.Verdict, res.Reason = checker.Unknown, fmt.Sprintf("%d acknowledged messages were not polled, and no later message was either, so it is unknown whether they were lost", c.d.Unseen)
+		if c.blind {
+			res.Reason += "; the history lacks the result of some polls"
+		}
 	}
 	return res, err
 }
@@ -173,6 +187,16 @@ type check struct {
 	messages []message
 	ops      []op
 	blind    bool // the result of some poll is unknown, so this poll may have taken messages
+	// subscribers is true if some process subscribes.
+	subscribers bool
+	rebalanced  map[rebalance]bool
+}
+
+// rebalance says that a key was given to a process, or taken from it, during the operation
+// with this completion.
+type rebalance struct {
+	during *history.Event
+	key    string
 }
 
 // identity is the key and the value of a message. No two messages have the same
@@ -189,6 +213,9 @@ type message struct {
 	offset  int64          // the first offset that was found, if offsets > 0
 	offsets uint8          // 0, 1, or 2 for several
 	grouped bool           // a process that subscribes has polled it
+	// consumed is true if an acknowledged operation polled it, and maybeConsumed if one of
+	// unknown outcome did.
+	consumed, maybeConsumed bool
 }
 
 // op is an operation that sent or polled messages, or that chose partitions.
@@ -197,6 +224,8 @@ type op struct {
 	sends, polls []record
 	steps, asks  bool // steps: it sends or polls, and does not choose partitions; asks: it polls
 	answered     bool // its steps are those of the completion
+	blind        bool // it may have polled messages that the history does not show
+	committed    bool // its sends certainly took effect
 	subscribes   bool
 	seeks        bool // its only step is [poll key from]
 	key          int32

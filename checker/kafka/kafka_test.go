@@ -72,7 +72,7 @@ func TestKafka(t *testing.T) {
 		{"again", "0 send 1 10@0\n0 send 1 11@1\n1 poll 1 10@0 11@1\n1 poll 1 11@1", "invalid nonmonotonic-poll[5 6 7]", "polled offset 1 of key 1, after it had polled offset 1"},
 		{"back within one poll", "0 send 1 10@0\n0 send 1 11@1\n1 poll 1 11@1 10@0", "invalid int-nonmonotonic-poll[4 5]", ""},
 		{"who subscribes may be sent elsewhere", "0 send 1 10@0\n0 send 1 11@1\n1 subscribe [1]\n1 poll 1 10@0 11@1\n1 poll 1 10@0", "valid", "repeated messages 1 times, as they may"},
-		{"who assigns begins anew", "0 send 1 10@0\n0 send 1 11@1\n1 assign [1]\n1 poll 1 10@0 11@1\n1 assign [1]\n1 poll 1 10@0", "valid", ""},
+		{"a key that was given up begins anew", "0 send 1 10@0\n0 send 1 11@1\n1 poll 1 10@0 11@1\n1 assign [2]\n1 assign [1]\n1 poll 1 10@0", "valid", ""},
 		{"and then goes on", "0 send 1 10@0\n0 send 1 11@1\n1 subscribe [1]\n1 assign [1]\n1 poll 1 10@0 11@1\n1 poll 1 10@0", "invalid nonmonotonic-poll[9 10 11]", ""},
 		{"sent in front of what was sent before", "0 send 1 10@1\n0 send 1 11@0\n1 poll 1 11@0 10@1", "invalid nonmonotonic-send[1 2 3]", "after it had sent message 10, which has the later offset"},
 		{"sent twice", "0 send 1 10@0\n1 send 1 10@1", "unknown", "messages must be unique"},

@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 
@@ -15,6 +14,7 @@ type partition struct {
 	place    places  // by offset: its index in entries
 	entries  []entry // sorted by offset, without gaps
 	furthest int32   // the last entry that was polled, or -1
+	consumed int32   // the last entry that an acknowledged operation polled, or -1
 	group    reader  // the last entry that a process that subscribes has polled
 }
 
@@ -68,20 +68,26 @@ func (c *check) orderLogs() {
 		for _, r := range o.polls {
 			c.recordOffset(r, o.Complete, true)
 		}
+		polled := func(r record) bool { return c.messages[r.message].polled != nil }
+		o.committed = o.Outcome() == history.OK || o.Outcome() == history.Info && slices.ContainsFunc(o.sends, polled)
+		if !o.committed {
+			continue
+		}
 		for _, r := range o.sends {
-			if o.Outcome() == history.OK || o.Outcome() == history.Info && c.messages[r.message].polled != nil {
-				c.recordOffset(r, o.Complete, false)
-			}
+			c.recordOffset(r, o.Complete, false)
 		}
 	}
 	for k := range c.logs {
 		l := &c.logs[k]
 		slices.SortFunc(l.entries, func(a, b entry) int { return cmp.Compare(a.offset, b.offset) })
-		l.furthest = -1
+		l.furthest, l.consumed = -1, -1
 		for i := range l.entries {
 			l.place.set(l.entries[i].offset, int32(i))
 			if l.entries[i].polled {
 				l.furthest = int32(i)
+			}
+			if l.entries[i].polled && c.messages[l.entries[i].message].consumed {
+				l.consumed = int32(i)
 			}
 		}
 	}
@@ -145,7 +151,7 @@ func (c *check) checkMessages() {
 	}
 }
 
-// findLost finds acknowledged messages that were never polled, although a later
+// findLost finds committed messages that no acknowledged operation polled, although a later
 // message was polled. `unsure` describes the first such message that is not
 // certainly lost, because a poll that did not succeed may have taken it.
 func (c *check) findLost() (unsure string) {
@@ -156,245 +162,51 @@ func (c *check) findLost() (unsure string) {
 	}
 	for n := range c.messages {
 		m := &c.messages[n]
-		if m.polled != nil || m.send == nil || m.send.Outcome() != history.OK {
+		if m.consumed || m.send == nil || !m.send.committed {
 			continue
 		}
 		l := &c.logs[m.key]
-		at := int32(-1)
+		at, furthest := int32(-1), l.furthest
 		if m.offsets > 0 {
 			at = l.place.of(m.offset)
 		}
-		if at < 0 || at > l.furthest {
-			c.d.Unseen++
+		if m.polled != nil {
+			furthest = l.consumed
+		}
+		if at < 0 || at > furthest {
+			if m.send.Outcome() == history.OK { // nobody waits for the other messages at the end of a test
+				c.d.Unseen++
+			}
 			continue
 		}
-		behind := l.entries[l.furthest]
+		behind := l.entries[furthest]
 		by := c.messages[behind.message].polled
 		tell := func() string {
-			return fmt.Sprintf("%s was acknowledged to %s at offset %d and never polled, though %s polled offset %d",
-				c.describeMessage(int32(n)), describeEvent(m.send.Complete), m.offset, describeEvent(by), behind.offset)
+			return fmt.Sprintf("%s, though %s polled offset %d", c.describeLost(int32(n)), describeEvent(by), behind.offset)
 		}
-		if c.blind && l.entries[at].skips == 0 {
+		if (c.blind || m.maybeConsumed) && l.entries[at].skips == 0 {
 			if unsure == "" {
 				unsure = tell() + "; but a poll that did not succeed may have taken it"
 			}
 			continue
 		}
-		c.found.Add("lost-write", tell, m.send.Invoke, m.send.Complete, by)
+		_, proof, _ := c.proofOf(m)
+		c.found.Add("lost-write", tell, m.send.Invoke, m.send.Complete, proof, m.polled, by)
 	}
 	return unsure
 }
 
-// reader stores how far a process has read a log.
-type reader struct {
-	at    int32 // the last entry that it polled, or that it sent
-	by    *history.Event
-	loose bool // a later poll did not succeed, so the process may have polled further entries
-}
-
-// session is the state of one process.
-type session struct {
-	subscribed bool
-	polls      map[int32]reader // by key
-	sends      map[int32]reader
-}
-
-// checkProcesses finds the anomalies in the order in which each process sends
-// and polls messages.
-func (c *check) checkProcesses(ctx context.Context) error {
-	all := map[int]*session{}
-	for i := range c.ops {
-		if i%4096 == 0 && ctx.Err() != nil {
-			return ctx.Err()
-		}
-		o := &c.ops[i]
-		if o.seeks {
-			c.checkSeek(o)
-			continue
-		}
-		s := all[o.Process()]
-		if s == nil {
-			s = &session{polls: map[int32]reader{}, sends: map[int32]reader{}}
-			all[o.Process()] = s
-		}
-		if !o.steps {
-			s.resetPartitions(o)
-			continue
-		}
-		c.findPrecommitted(o)
-		c.compareWithSession(s, o)
+// describeLost says why a message is committed, and that nobody consumed it.
+func (c *check) describeLost(n int32) string {
+	m := &c.messages[n]
+	_, proof, how := c.proofOf(m)
+	text := fmt.Sprintf("%s %s %s", c.describeMessage(n), how, describeEvent(proof))
+	switch {
+	case m.send.Outcome() == history.OK && m.polled == nil:
+		return fmt.Sprintf("%s at offset %d and never polled", text, m.offset)
+	case m.polled == nil:
+		return fmt.Sprintf("%s, so it was committed; it got offset %d and was never polled", text, m.offset)
 	}
-	return nil
-}
-
-// resetPartitions deletes the positions of a process after an assign or
-// subscribe. The process may then poll from the beginning of a log, or from the
-// place where another process stopped.
-func (s *session) resetPartitions(o *op) {
-	if o.Outcome() == history.Fail {
-		return
-	}
-	s.subscribed = o.subscribes || s.subscribed && o.Outcome() != history.OK
-	clear(s.polls)
-}
-
-func (c *check) findPrecommitted(o *op) {
-	if len(o.sends) == 0 || len(o.polls) == 0 {
-		return
-	}
-	sent := map[int32]bool{}
-	for _, r := range o.sends {
-		sent[r.message] = true
-	}
-	for _, r := range o.polls {
-		if sent[r.message] {
-			c.found.Add("precommitted-read", func() string {
-				return fmt.Sprintf("the transaction of %s polled %s, which it had sent itself and not committed", describeEvent(o.Complete), c.describeMessage(r.message))
-			}, o.Invoke, o.Complete)
-		}
-	}
-}
-
-// compareWithSession finds messages that were skipped, repeated or reordered.
-// For this, it compares the offsets of an operation with each other, and with
-// those of earlier operations of the same process.
-func (c *check) compareWithSession(s *session, o *op) {
-	if o.Outcome() != history.OK {
-		for key, r := range s.polls {
-			r.loose = r.loose || o.asks
-			s.polls[key] = r
-		}
-		return
-	}
-	for _, r := range o.polls {
-		key, at := c.positionOf(r)
-		if at < 0 {
-			delete(s.polls, key)
-			continue
-		}
-		if s.subscribed {
-			c.noteGroupPoll(o, r.message, at)
-		}
-		if before, ok := s.polls[key]; ok {
-			c.checkPoll(s.subscribed, o, key, before, at)
-		}
-		s.polls[key] = reader{at: at, by: o.Complete}
-	}
-	for _, r := range o.sends {
-		key, at := c.positionOf(r)
-		if at < 0 {
-			continue
-		}
-		if before, ok := s.sends[key]; ok && at < before.at {
-			c.found.Add(internalKind("nonmonotonic-send", before.by == o.Complete), func() string {
-				l := &c.logs[key]
-				return fmt.Sprintf("%s sent message %s to key %s at offset %d, after it had sent message %s, which has the later offset %d", describeEvent(o.Complete),
-					c.valueText(c.messages[r.message].value), l.name, r.offset, c.valueText(c.messages[l.entries[before.at].message].value), l.entries[before.at].offset)
-			}, before.by, o.Invoke, o.Complete)
-		}
-		s.sends[key] = reader{at: at, by: o.Complete}
-	}
-}
-
-func internalKind(kind string, one bool) string {
-	if one {
-		return "int-" + kind
-	}
-	return kind
-}
-
-// positionOf returns the index of a message in the log of its key, or -1 if its
-// offset is unknown.
-func (c *check) positionOf(r record) (key, at int32) {
-	m := &c.messages[r.message]
-	offset := r.offset
-	if offset < 0 && m.offsets == 1 {
-		offset = m.offset
-	}
-	return m.key, c.logs[m.key].place.of(offset)
-}
-
-// checkPoll checks a poll of the entry at index `at`. `before` is the position
-// of the process in this log before the poll.
-func (c *check) checkPoll(subscribed bool, o *op, key int32, before reader, at int32) {
-	one := before.by == o.Complete
-	if at == before.at+1 || at > before.at && before.loose {
-		return
-	}
-	if subscribed && !(one && c.complete) {
-		c.d.Allowed++
-		return
-	}
-	l := &c.logs[key]
-	last, now := l.entries[before.at], l.entries[at]
-	if at <= before.at {
-		c.found.Add(internalKind("nonmonotonic-poll", one), func() string {
-			return fmt.Sprintf("%s polled offset %d of key %s, after it had polled offset %d at %s", describeEvent(o.Complete), now.offset, l.name, last.offset, describeEvent(before.by))
-		}, before.by, o.Invoke, o.Complete)
-		return
-	}
-	l.entries[before.at+1].skips++
-	l.entries[at].skips--
-	c.found.Add(internalKind("poll-skip", one), func() string {
-		skipped := l.entries[before.at+1]
-		return fmt.Sprintf("%s polled offset %d of key %s directly after offset %d: it skipped %d messages, the first of which is %s at offset %d",
-			describeEvent(o.Complete), now.offset, l.name, last.offset, at-before.at-1, c.valueText(c.messages[skipped.message].value), skipped.offset)
-	}, before.by, o.Invoke, o.Complete, l.entries[before.at+1].by)
-}
-
-// checkSeek checks that a poll from an offset returned the entries from this
-// offset, in their order and without gaps.
-func (c *check) checkSeek(o *op) {
-	if o.Outcome() != history.OK {
-		return
-	}
-	l, before := &c.logs[o.key], int32(-1)
-	for i, r := range o.polls {
-		key, at := c.positionOf(r)
-		switch {
-		case key != o.key:
-			c.found.Add("unexpected", func() string {
-				return fmt.Sprintf("%s polled key %s and got %s", describeEvent(o.Complete), l.name, c.describeMessage(r.message))
-			}, o.Invoke, o.Complete)
-			return
-		case at < 0:
-			return
-		case i > 0:
-			c.checkPoll(false, o, key, reader{at: before, by: o.Complete}, at)
-		case r.offset < o.from:
-			c.found.Add("nonmonotonic-poll", func() string {
-				return fmt.Sprintf("%s polled key %s from offset %d, and got the earlier offset %d", describeEvent(o.Complete), l.name, o.from, r.offset)
-			}, o.Invoke, o.Complete)
-		case at > 0 && l.entries[at-1].offset >= o.from:
-			skipped := l.entries[at-1]
-			c.found.Add("poll-skip", func() string {
-				return fmt.Sprintf("%s polled key %s from offset %d, and got offset %d first: it skipped message %s, which is at offset %d according to %s", describeEvent(o.Complete),
-					l.name, o.from, r.offset, c.valueText(c.messages[skipped.message].value), skipped.offset, describeEvent(skipped.by))
-			}, o.Invoke, o.Complete, skipped.by)
-		}
-		before = at
-	}
-}
-
-func (c *check) noteGroupPoll(o *op, message, at int32) {
-	m := &c.messages[message]
-	m.grouped = true
-	if l := &c.logs[m.key]; l.group.by == nil || at > l.group.at {
-		l.group = reader{at: at, by: o.Complete}
-	}
-}
-
-// findGroupSkips finds the messages that the group has passed, and that none of
-// its members has polled.
-func (c *check) findGroupSkips() {
-	for _, l := range c.logs {
-		for _, e := range l.entries[:l.group.at] {
-			if e.polled && !c.messages[e.message].grouped {
-				c.found.Add("group-skip", func() string {
-					return fmt.Sprintf("no member of the group polled %s, which is at offset %d according to %s, although %s polled offset %d for the group",
-						c.describeMessage(e.message), e.offset, describeEvent(e.by), describeEvent(l.group.by), l.entries[l.group.at].offset)
-				}, e.by, l.group.by)
-			}
-		}
-	}
+	return fmt.Sprintf("%s at offset %d, and only operations that did not succeed polled it, first that of %s",
+		text, m.offset, describeEvent(m.polled))
 }
