@@ -120,7 +120,7 @@ func (c counter) Check(ctx context.Context, h *history.History) (checker.Result,
 		return checker.Result{}, err
 	}
 	k.d.Found = map[string]int{}
-	final := k.findFinals()
+	final := k.findFinals(h)
 	possible := k.possibleSums()
 	sessions := map[int]*call{}
 	for i := range k.reads {
@@ -229,12 +229,16 @@ func (k *check) sumAdds() {
 
 // findFinals says for each read whether it is final. Adds of unknown outcome need not have
 // begun before it, because a final read may lack them anyway.
-func (k *check) findFinals() []bool {
+func (k *check) findFinals(h *history.History) []bool {
 	reads, final := make([]settled.Read, len(k.reads)), make([]bool, len(k.reads))
 	for i, r := range k.reads {
 		reads[i] = settled.Read{Node: r.Node, Process: r.Process, Begun: settled.Moment{At: r.Start, Index: r.Invoke}}
 	}
-	for _, i := range settled.EndOf(reads, k.quiet, nil).Finals {
+	end := settled.EndOf(reads, k.quiet, nil)
+	if r := end.ReplicasOf(h, reads, k.quiet); len(r.Waited) > 0 {
+		end.Finals = slices.Concat(r.Waited, r.Hasty)
+	}
+	for _, i := range end.Finals {
 		final[i] = true
 	}
 	return final

@@ -23,6 +23,8 @@ type Options struct {
 	// acknowledged before the read began. If Linearizable is false, the check
 	// only counts stale reads.
 	Linearizable bool
+	// Duplicates allows that a read has an element several times.
+	Duplicates bool
 }
 
 // NewChecker returns the checker named "set". The check follows Jepsen's
@@ -33,9 +35,10 @@ type Options struct {
 // to be read need no final read (see history.Readable).
 //
 //   - lost: a known element is missing from all final reads.
-//   - stale: a read that began after the element was known lacks the element. A
-//     later read has the element, or the final read of another node has it.
-//     This means that the element is not lost, but a replica was late.
+//   - diverged: a known element is missing from the final read of a node, but
+//     another node has it.
+//   - stale: a read that began after the element was known lacks the element, but
+//     no final read does. This means that a replica was late.
 //   - possibly-lost: the element is missing from all final reads, but some node
 //     has no final read and may have the element.
 //   - phantom: a read returned an element that was never added, that was added
@@ -45,8 +48,10 @@ type Options struct {
 //
 // Lost, phantom and duplicated elements make the history invalid. With
 // Options.Linearizable, stale and possibly lost elements also make the history
-// invalid. If there is no final read, or if elements are possibly lost, the
-// verdict is never valid. Package lostwrites counts the lost elements that were
+// invalid. Diverged elements do so with this option too, or if the test has waited
+// before the final read: it is marked (see history.Event.Final), or the history has no
+// nodes and the read follows a pause of 5 s. If there is no final read, or if elements
+// are diverged or possibly lost, the verdict is never valid. Package lostwrites counts the lost elements that were
 // acknowledged.
 //
 // The time is proportional to the total length of the reads plus the number of
@@ -83,6 +88,10 @@ type element struct {
 	visit   int    // the last visit that met the element, see eachElement
 	held    int32  // number of final reads that have the element
 	before  *call  // a node's last read that has the element and is not a final read
+	// behind is a final read that lacks the element, and `had` an earlier read of the same
+	// replica that has it. certain is true if the test has waited for this replica.
+	behind, had *call
+	certain     bool
 }
 
 type figures struct {
@@ -91,6 +100,8 @@ type figures struct {
 	Reads        int            `json:"reads"`
 	FinalReads   int            `json:"final_reads"`
 	Found        map[string]int `json:"found"`
+	// Repeated is the number of duplicates that Options.Duplicates allows.
+	Repeated int `json:"repeated,omitempty"`
 	// Stale describes how long reads still lacked an element after the element
 	// was known.
 	Stale *latency `json:"stale_ns,omitempty"`
@@ -114,9 +125,11 @@ type check struct {
 	visits   int
 	quiet    moment // final reads are invoked after this moment
 	end      settled.End
+	replicas settled.Replicas
 	stale    []time.Duration
 	onlyRead int    // number of lost elements that a read returned, but whose add was not acknowledged
 	possible string // describes an element that may be lost
+	late     string // describes an element that a replica lacks, but may still get
 	res      checker.Result
 	d        figures
 }
@@ -134,7 +147,10 @@ func (s set) Check(ctx context.Context, h *history.History) (checker.Result, err
 	if err := c.scanForward(); err != nil {
 		return c.res, err
 	}
-	c.readFinals(history.Readable(h))
+	c.readFinals(h)
+	if err := c.findDiverged(); err != nil {
+		return c.res, err
+	}
 	if err := c.scanBackward(); err != nil {
 		return c.res, err
 	}
@@ -156,6 +172,12 @@ func (c *check) loadHistory(h *history.History) error {
 		return err
 	}
 	c.quiet = settled.Healed(h)
+	marked := map[int]bool{} // by index
+	for i := range h.Events {
+		if h.Events[i].Final {
+			marked[h.Events[i].Index] = true
+		}
+	}
 	for i := range calls {
 		x := &calls[i]
 		if x.Key != "" {
@@ -165,7 +187,10 @@ func (c *check) loadHistory(h *history.History) error {
 		case "add":
 			c.addElement(x)
 		case "read":
-			if x.Outcome == history.OK && len(x.Out) > 0 { // a read without a value proves nothing
+			if len(x.Out) == 0 && (marked[x.Invoke] || marked[x.Complete]) { // some languages write an empty list as null
+				x.Out = json.RawMessage("[]")
+			}
+			if x.Outcome == history.OK && len(x.Out) > 0 { // another read without a value proves nothing
 				c.reads = append(c.reads, *x)
 			}
 		default:
@@ -240,6 +265,10 @@ func (c *check) scanForward() error {
 		r := &c.reads[i]
 		end := endedAt(r)
 		isList := c.eachElement(r, func(e *element, again bool) {
+			if again && c.o.Duplicates {
+				c.d.Repeated++
+				return
+			}
 			if again {
 				c.addAnomaly("duplicated", fmt.Sprintf("element %s is more than once in the read of %s at %s", e.text, describeProcess(r), words.Time(r.End)), r)
 				return
@@ -275,12 +304,13 @@ func (e *element) phantom(read moment) string {
 }
 
 // readFinals examines the last read through each node.
-func (c *check) readFinals(readable []string) {
+func (c *check) readFinals(h *history.History) {
 	reads := make([]settled.Read, len(c.reads))
 	for i := range c.reads {
 		reads[i] = settled.Read{Node: c.reads[i].Node, Process: c.reads[i].Process, Begun: begunAt(&c.reads[i])}
 	}
-	c.end = settled.EndOf(reads, c.quiet, readable)
+	c.end = settled.EndOf(reads, c.quiet, history.Readable(h))
+	c.replicas = c.end.ReplicasOf(h, reads, c.quiet)
 	for _, i := range c.end.Finals {
 		c.eachElement(&c.reads[i], func(e *element, again bool) {
 			if !again {
@@ -366,6 +396,9 @@ func (c *check) judgeMissing(e *element, r *call, begin moment) {
 	}
 	again := e.ever && begin.Before(e.seen)
 	switch fate := c.end.FateOf(int(e.held), again); {
+	case e.behind != nil && (fate == settled.Stale || e.certain && fate == settled.PossiblyLost):
+		c.stale = append(c.stale, r.Start-e.known.At)
+		c.judgeDiverged(e)
 	case fate == settled.Stale || fate == settled.Kept:
 		c.stale = append(c.stale, r.Start-e.known.At)
 		text := fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s, and was there ", e.text, e.explainKnown(), describeProcess(r), words.Time(r.Start))
@@ -407,7 +440,7 @@ func (c *check) describeStaleNodes() string {
 		}
 	}
 	var parts []string
-	for _, i := range c.end.Finals {
+	for _, i := range c.replicas.Hasty {
 		r := &c.reads[i]
 		lacks := all
 		c.eachElement(r, func(e *element, again bool) {
@@ -458,6 +491,7 @@ func (c *check) addAnomaly(kind, text string, calls ...*call) {
 		}
 	}
 	slices.Sort(a.Events)
+	a.Events = slices.Compact(a.Events)
 	c.res.Anomalies = append(c.res.Anomalies, a)
 }
 
@@ -475,7 +509,7 @@ func (c *check) decideVerdict() {
 		slices.Sort(c.stale)
 		c.d.Stale = &latency{c.stale[n/2], c.stale[n*99/100], c.stale[n-1]}
 	}
-	rank := map[string]int{"lost": 0, "phantom": 1, "duplicated": 2, "stale": 3}
+	rank := map[string]int{"lost": 0, "phantom": 1, "duplicated": 2, "diverged": 3, "stale": 4}
 	slices.SortStableFunc(c.res.Anomalies, func(a, b checker.Anomaly) int { return cmp.Compare(rank[a.Kind], rank[b.Kind]) })
 	switch {
 	case len(c.res.Anomalies) > 0:
@@ -488,13 +522,16 @@ func (c *check) decideVerdict() {
 		c.res.Verdict, c.res.Reason = checker.Unknown, fmt.Sprintf("no read was invoked after the last add had completed and the last fault was healed: %d acknowledged elements were never read", c.d.Found["never-read"])
 	case c.possible != "":
 		c.res.Verdict, c.res.Reason = checker.Unknown, fmt.Sprintf("%d elements may be lost: %s", c.d.Found["possibly-lost"], c.possible)
+	case c.late != "":
+		c.res.Verdict = checker.Unknown
+		c.res.Reason = fmt.Sprintf("the replicas differ at the end, but may only be late: %s; in the final reads, %s", c.late, c.describeStaleNodes())
 	default:
 		c.res.Reason = fmt.Sprintf("no element lost of %s acknowledged, in %s, %d of them final", number.Text(c.d.Acknowledged), number.Of(c.d.Reads, "read"), c.d.FinalReads)
 		if n := c.d.Found["stale"]; n > 0 {
 			c.res.Reason += fmt.Sprintf("; stale: reads lacked %s up to %s after the add was known", number.Of(n, "element"), words.Time(c.d.Stale.Max))
-			if behind := c.describeStaleNodes(); behind != "" {
-				c.res.Reason += "; stale in the last read: " + behind
-			}
+		}
+		if c.d.Repeated > 0 {
+			c.res.Reason += fmt.Sprintf("; reads had %s, as they may", number.Of(c.d.Repeated, "duplicate"))
 		}
 	}
 }
@@ -503,8 +540,8 @@ func (c *check) decideVerdict() {
 // phantom element".
 func (c *check) countText() string {
 	var parts []string
-	for _, kind := range []string{"lost", "phantom", "duplicated", "stale"} {
-		if n := c.d.Found[kind]; n > 0 && (kind != "stale" || c.o.Linearizable) {
+	for _, kind := range []string{"lost", "phantom", "duplicated", "diverged", "stale"} {
+		if n := c.d.Found[kind]; slices.ContainsFunc(c.res.Anomalies, func(a checker.Anomaly) bool { return a.Kind == kind }) {
 			parts = append(parts, number.Of(n, kind+" element"))
 			if kind == "lost" && c.onlyRead > 0 {
 				parts[0] += fmt.Sprintf(" (%s acknowledged, %s only read)", number.Text(n-c.onlyRead), number.Text(c.onlyRead))

@@ -49,15 +49,20 @@ func TestSet(t *testing.T) {
 		},
 		{
 			name: "a replica is behind", text: "1 invoke add 1\n1 ok add 1\n3 invoke read\n3 ok read [1]\n2 invoke read\n2 ok read []",
-			verdict: "valid", reason: "stale in the last read: process 2 on n2 lacks 1 (1)",
+			verdict: "unknown", reason: "may only be late: n2 never got element 1, acknowledged to process 1 on n1 at 0.001 s",
 		},
 		{
 			name: "whoever is read last", text: "1 invoke add 1\n1 ok add 1\n2 invoke read\n2 ok read []\n3 invoke read\n3 ok read [1]",
-			verdict: "valid", reason: "stale in the last read: process 2 on n2 lacks 1 (1)",
+			verdict: "unknown", reason: "in the final reads, process 2 on n2 lacks 1 (1)",
 		},
 		{
 			name: "a replica is behind, and must not", text: "1 invoke add 1\n1 ok add 1\n3 invoke read\n3 ok read [1]\n2 invoke read\n2 ok read []", linearizable: true,
-			verdict: "invalid", kinds: "stale[0 1 4 5]", reason: "was there when another node was read last",
+			verdict: "invalid", kinds: "diverged[0 1 4 5]", reason: "n2 never got element 1",
+		},
+		{
+			name: "a replica has dropped it", linearizable: true,
+			text:    "1 invoke add 1\n1 ok add 1\n2 invoke read\n2 ok read [1]\n2 invoke read\n2 ok read []\n3 invoke read\n3 ok read [1]",
+			verdict: "invalid", kinds: "diverged[0 1 2 3 4 5]", reason: "n2 no longer has element 1, which it returned at 0.003 s",
 		},
 		{
 			name: "lost on the node that had it", text: "1 invoke add 1\n1 ok add 1\n3 invoke read\n3 ok read [1]\n1 invoke read\n1 ok read []\n3 invoke read\n3 ok read []",
@@ -219,7 +224,16 @@ func twin(t *testing.T, h *history.History) map[string]int {
 					q, read := last[node]
 					return !read || q.Invoke < settled
 				})
+				behind := false
+				for _, q := range last {
+					crashed := q.Node == "" && slices.ContainsFunc(calls, func(c history.Call[int, []int]) bool {
+						return c.Process == q.Process && c.Outcome == history.Info && c.Complete > q.Invoke
+					})
+					behind = behind || !crashed && q.Invoke > max(settled, f.known) && !slices.Contains(q.Out, x)
+				}
 				switch {
+				case again && behind:
+					found["diverged"]++
 				case again:
 					found["stale"]++
 				case r.Invoke > settled && unread:
