@@ -30,7 +30,7 @@ type workload struct{}
 func (workload) Name() string { return "bank" }
 
 func (workload) Doc() string {
-	return "transfer money between accounts and read all accounts, in transactions; the total never changes, and no account is in debt"
+	return "transfer money between accounts and read all accounts, in transactions; the total stays, no transfer is lost, nobody is in debt"
 }
 
 // Operations implements workloads.Workload.
@@ -47,18 +47,18 @@ type transfer struct {
 
 var read = gen.Op{F: "read", Value: json.RawMessage("null")}
 
-// Source generates operations. Half of the operations are reads, and half are
-// transfers.
+// Source begins with a read of the opening balances through each node. Then half of the
+// operations are reads, and half are transfers.
 func (workload) Source(p workloads.Params) gen.Source {
 	rng := rand.New(rand.NewPCG(p.Seed, 0))
-	return gen.Func(func() gen.Op {
+	return gen.Phases(gen.FirstWorkers(max(1, p.Nodes), read), gen.Func(func() gen.Op {
 		if rng.IntN(2) == 0 {
 			return read
 		}
 		from := rng.IntN(accounts)
 		to := (from + 1 + rng.IntN(accounts-1)) % accounts
 		return gen.Op{F: "transfer", Value: fmt.Appendf(nil, `{"from":%d,"to":%d,"amount":%d}`, from, to, 1+rng.IntN(maxAmount))}
-	})
+	}))
 }
 
 // Final lets every worker read all accounts.

@@ -35,8 +35,17 @@ type Options struct {
 //   - wrong-total: the balances have the wrong total.
 //   - negative-value: an account is in debt.
 //
-// Snapshot isolation and every stronger model promise the right total. The
-// check takes O(n).
+// Snapshot isolation and every stronger model promise the right total.
+//
+// If the history has a read before all transfers, and reads after all acknowledged
+// transfers and all faults, there is one more anomaly:
+//
+//   - wrong-balance: no final read has the balances that follow from the opening
+//     read, the acknowledged transfers, and some transfers of unknown outcome.
+//
+// For this, a transfer must be a map with from, to and amount. The verdict is unknown
+// if a final read may only be stale, or if the search among the transfers of unknown
+// outcome reaches its limit. Apart from this search, the check takes O(n).
 func NewChecker(o Options) checker.Checker { return bank{o} }
 
 type bank struct{ o Options }
@@ -70,9 +79,13 @@ func (b bank) Check(ctx context.Context, h *history.History) (checker.Result, er
 		return checker.Result{}, err
 	}
 	var reads []balancesRead
+	var transfers []history.Pair
 	for _, p := range pairs {
 		if err := ctx.Err(); err != nil {
 			return checker.Result{}, err
+		}
+		if p.F() == "transfer" {
+			transfers = append(transfers, p)
 		}
 		if p.F() != "read" || p.Outcome() != history.OK {
 			continue
@@ -86,7 +99,34 @@ func (b bank) Check(ctx context.Context, h *history.History) (checker.Result, er
 	if len(reads) == 0 {
 		return checker.Result{Verdict: checker.Unknown, Reason: "no read of the accounts succeeded"}, nil
 	}
-	return b.judge(reads)
+	var found checker.Finds
+	d := b.judgeReads(&found, reads)
+	var audited finding
+	if len(found.Anomalies) == 0 {
+		if audited, err = auditTransfers(ctx, h, transfers, reads, &found); err != nil {
+			return checker.Result{}, err
+		}
+	}
+	return b.result(&found, d, audited)
+}
+
+func (b bank) result(found *checker.Finds, d figures, audited finding) (checker.Result, error) {
+	d.Found = found.Counts
+	reason := fmt.Sprintf("no violation found in %s: each sums up to %d", number.Of(d.Reads, "read"), d.Total)
+	if audited.confirmed != "" {
+		reason += ", and " + audited.confirmed
+	}
+	res, err := found.Result(reason, d)
+	switch {
+	case res.Verdict != checker.Valid:
+	case b.o.Total == nil && d.Reads == 1:
+		res.Verdict, res.Reason = checker.Unknown, "there is only one read, and the right total is unknown"
+	case audited.doubt != "":
+		res.Verdict, res.Reason = checker.Unknown, audited.doubt
+	case audited.skipped != "":
+		res.Notes = []string{"the check did not look for lost transfers: " + audited.skipped}
+	}
+	return res, err
 }
 
 // accountsOf decodes {account: balance} or [balance ...].
@@ -143,8 +183,7 @@ func mostCommonTotal(reads []balancesRead) *balancesRead {
 	return best
 }
 
-func (b bank) judge(reads []balancesRead) (checker.Result, error) {
-	var found checker.Finds
+func (b bank) judgeReads(found *checker.Finds, reads []balancesRead) figures {
 	d := figures{Reads: len(reads), Total: new(big.Int), Lowest: reads[0].total, Highest: reads[0].total}
 	var example *balancesRead
 	if b.o.Total != nil {
@@ -160,15 +199,9 @@ func (b bank) judge(reads []balancesRead) (checker.Result, error) {
 		if r.total.Cmp(d.Highest) > 0 {
 			d.Highest = r.total
 		}
-		b.judgeRead(&found, r, d.Total, example)
+		b.judgeRead(found, r, d.Total, example)
 	}
-	d.Found = found.Counts
-	reason := fmt.Sprintf("no violation found in %s: each sums up to %d", number.Of(d.Reads, "read"), d.Total)
-	res, err := found.Result(reason, d)
-	if res.Verdict == checker.Valid && b.o.Total == nil && len(reads) == 1 {
-		res.Verdict, res.Reason = checker.Unknown, "there is only one read, and the right total is unknown"
-	}
-	return res, err
+	return d
 }
 
 // judgeRead reports the first anomaly of a read, as Jepsen does.
