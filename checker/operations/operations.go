@@ -168,7 +168,7 @@ func ShapeOf(v json.RawMessage) Shape {
 
 // stepNames returns the names of all known micro-operations.
 func stepNames() []string {
-	return []string{"append", "r", "w", "add", "read", "write", "insert", "delete", "rp", "send", "poll"}
+	return []string{"append", "r", "w", "add", "read", "write", "insert", "delete", "rp", "send", "poll", "abort", "rebalance"}
 }
 
 // addSteps adds the micro-operations in v. If v is not a list of

@@ -101,8 +101,11 @@ func replaceOp(h *history.History, name, to string, keyed, answers bool, change 
 // convertValue returns a function that converts an argument when an operation
 // is changed to another operation. A delete is changed to a write of null. An
 // inc is changed to an add of its number, or of 1 if it has no number. A dec is
-// changed to an add of the negative number.
+// changed to an add of the negative number. An element stays as it is, and the result is nil.
 func (e *Entry) convertValue() func(json.RawMessage) json.RawMessage {
+	if e.asked == element {
+		return nil
+	}
 	sign := map[string]int64{"inc": 1, "dec": -1}[e.Name]
 	return func(v json.RawMessage) json.RawMessage {
 		if sign == 0 {

@@ -76,7 +76,11 @@ func guessModel(s *operations.Survey) (Model, error) {
 	var fit []Model
 	for _, m := range all {
 		named := slices.ContainsFunc(s.Ops, func(o *operations.Seen) bool { return o.Name == m.Name && o.Name != "txn" }) // all transactions are named txn
-		if (named || !m.neverGuessed) && m.form().Fits(s) {
+		switch {
+		case !named && m.neverGuessed, !m.form().Fits(s):
+		case named:
+			return m, nil
+		default:
 			fit = append(fit, m)
 		}
 	}

@@ -105,7 +105,7 @@ func linearModels() []Model {
 // separately. Linearizability is not one of these models.
 func perKeyModels() []Model {
 	const (
-		elements = "add e, read {[v ...]}"
+		elements = "add e, read {[v ...]}, broadcast e as add"
 		sums     = "add n, inc n? as add, dec n? as add, read {n}"
 	)
 	each := func(c func(Options) checker.Checker) func(Options) (checker.Checker, error) {
@@ -114,18 +114,22 @@ func perKeyModels() []Model {
 	plain := func(c checker.Checker) func(Options) (checker.Checker, error) {
 		return each(func(Options) checker.Checker { return c })
 	}
-	set := each(func(o Options) checker.Checker {
-		return set.NewChecker(set.Options{Linearizable: o.Consistency == consistency.Linearizable})
-	})
+	sets := func(duplicates bool) func(Options) (checker.Checker, error) {
+		return each(func(o Options) checker.Checker {
+			return set.NewChecker(set.Options{Linearizable: o.Consistency == consistency.Linearizable, Duplicates: duplicates})
+		})
+	}
 	return []Model{
-		{Name: "set", ops: elements, levels: []string{consistency.Linearizable}, Doc: "add and a final read of the whole: lost, duplicated and phantom elements", check: set},
-		{Name: "set-full", ops: elements, neverGuessed: true, levels: []string{consistency.Linearizable}, Doc: "the same", check: set},
+		{Name: "set", ops: elements, levels: []string{consistency.Linearizable}, Doc: "add and a final read of the whole: lost, duplicated and phantom elements", check: sets(false)},
+		{Name: "set-full", ops: elements, neverGuessed: true, levels: []string{consistency.Linearizable}, Doc: "the same", check: sets(false)},
+		{Name: "broadcast", ops: "!broadcast e as add, read {[v ...]}", levels: []string{consistency.Linearizable},
+			Doc: "broadcast and read: in the end, every node has every message at least once", check: sets(true)},
 		{Name: "g-counter", ops: sums, neverGuessed: true, Doc: "adds that all replicas count in the end", check: plain(counter.NewChecker(counter.Options{Eventual: true}))},
 		{Name: "pn-counter", ops: sums, neverGuessed: true, Doc: "the same, and adds of less than 0", check: plain(counter.NewChecker(counter.Options{Eventual: true, Decrements: true}))},
 		{Name: "total-queue", ops: "enqueue e, dequeue {v}, drain {[v ...]}", Doc: "enqueue, dequeue and drain: what went in came out",
 			check: each(func(o Options) checker.Checker { return queue.New(queue.Options{Once: o.NoDuplicates}) })},
 		{Name: "unique-ids", ops: "generate {v}", Doc: "generate: no identifier twice", check: plain(ids.NewChecker())},
-		{Name: "bank", ops: "transfer v {any}, read {numbers}", Doc: "transfer and reads of all balances: the total stays", check: each(func(o Options) checker.Checker {
+		{Name: "bank", ops: "transfer v {any}, read {numbers}", Doc: "transfer and reads of all balances: the total stays, and no transfer is lost", check: each(func(o Options) checker.Checker {
 			return bank.NewChecker(bank.Options{Total: o.Total, NegativeBalances: o.NegativeBalances})
 		})},
 		{Name: "long-fork", ops: "[w k v], [r k {v}]", neverGuessed: true, Doc: "single writes and reads of groups: all see the writes in one order", check: plain(longfork.NewChecker())},
@@ -146,7 +150,7 @@ func jointModels() []Model {
 		{Name: "sequential", ops: "put v, read v? {any}, !scan v? {any}", Doc: "put (write) of subkeys in order, scan (read) in reverse: no later one without the earlier ones", check: plain(sequential.NewChecker())},
 		{Name: "mutual-exclusion", ops: "acquire v? {any}, !load v? {any}, !save v {any}, release v? {any}, look v? {any}", Doc: "acquire, load, save and release of locks with a lease: never two at a time", check: plain(lock.NewExclusion(lock.ExclusionOptions{}))},
 		{Name: "protected-lists", ops: "acquire v? {any}, load v? {any}, save v {any}, release v? {any}, look v? {any}", neverGuessed: true, Doc: "the same, and look: no element that was saved under a lock is lost", check: plain(lock.NewProtected())},
-		{Name: "kafka", ops: "[send k v], [poll], assign v? {any}, subscribe v? {any}, crash v? {any}, debug-topic-partitions v? {any}", Doc: "logs with offsets, send and poll: nothing lost, twice, skipped or out of order", check: plain(kafka.New())},
+		{Name: "kafka", ops: "[send k v], [poll], [abort], [rebalance], assign v? {any}, subscribe v? {any}, crash v? {any}, debug-topic-partitions v? {any}", Doc: "logs with offsets, send and poll: nothing lost, twice, skipped or out of order", check: plain(kafka.New())},
 		{Name: "watch", ops: "write v, !watch v? {any}", Doc: "write and watch: all are told of the same writes in the same order", check: plain(watch.NewChecker())},
 	}
 }
