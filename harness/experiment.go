@@ -19,6 +19,7 @@ import (
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
@@ -123,7 +124,7 @@ func (s Experiment) Run(ctx context.Context, o Options) (reports.Run, error) {
 	if err != nil {
 		return reports.Run{}, withCause(BadData, err)
 	}
-	file, err := os.Create(d.Log())
+	file, err := output.OpenLog(d.Log(), output.RunLog)
 	if err != nil {
 		return reports.Run{}, withCause(BadData, fmt.Errorf("create run log: %w", err))
 	}
@@ -235,9 +236,6 @@ func makeDir(dir string, p plan.Plan) (plan.Dir, error) {
 		dir = filepath.Join("runs", name)
 	}
 	d := plan.Dir(dir)
-	if err := makeFolder(dir, p.Endpoint.Secret()); err != nil {
-		return d, fmt.Errorf("create run directory: %w", err)
-	}
 	if exists(d.History()) {
 		return d, fmt.Errorf("run directory %s already holds a history; choose another one", dir)
 	}
@@ -246,7 +244,13 @@ func makeDir(dir string, p plan.Plan) (plan.Dir, error) {
 			return d, fmt.Errorf("%s is not from a single run, and would be overwritten; choose another folder for the run", file)
 		}
 	}
-	if err := os.WriteFile(d.Plan(), p.YAML(), 0o644); err != nil {
+	if err := output.CheckRun(dir); err != nil {
+		return d, err
+	}
+	if err := makeFolder(dir, p.Endpoint.Secret()); err != nil {
+		return d, fmt.Errorf("create run directory: %w", err)
+	}
+	if err := output.Write(d.Plan(), output.Plan, p.YAML()); err != nil {
 		return d, fmt.Errorf("save plan: %w", err)
 	}
 	if err := d.ReserveInfo(); err != nil {

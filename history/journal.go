@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"github.com/capstan-dev/capstan/internal/output"
 )
 
 // Recorder stores the events of a run as they happen.
@@ -57,7 +59,7 @@ type Journal struct {
 // Create creates a file, which must not exist yet, and starts the goroutine
 // that writes to it.
 func Create(path string) (*Journal, error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+	f, err := output.New(path)
 	if err != nil {
 		return nil, fmt.Errorf("create journal: %w", err)
 	}
@@ -230,24 +232,17 @@ func writeLines(w io.Writer, h *History, appendLine func([]byte, Event) ([]byte,
 
 // WriteFile writes the history as JSON lines to path. If WriteFile fails, an
 // existing file stays unchanged.
-func WriteFile(path string, h *History) (err error) {
-	tmp := path + ".tmp"
-	f, err := os.OpenFile(tmp, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
+func WriteFile(path string, h *History) error {
+	f, err := output.Create(path, output.Any)
 	if err != nil {
 		return fmt.Errorf("write history: %w", err)
 	}
+	defer f.Close()
 	err = Write(f, h)
 	if err == nil {
-		err = f.Sync()
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = os.Rename(tmp, path)
+		err = f.Commit()
 	}
 	if err != nil {
-		os.Remove(tmp)
 		return fmt.Errorf("write history %s: %w", path, err)
 	}
 	return syncDir(filepath.Dir(path))

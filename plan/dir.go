@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/output"
 )
 
 // Dir is a run directory, with everything that checks and reports need.
@@ -175,7 +176,8 @@ func (d Dir) WriteInfo(i Info) error {
 	if err != nil {
 		return fmt.Errorf("encode run info: %w", err)
 	}
-	if err := ReplaceFile(d.Info(), append(b, '\n')); err != nil {
+	_ = output.Remove(d.reserve(), output.Reserve) // the write may succeed without this space
+	if err := output.Write(d.Info(), output.Info, append(b, '\n')); err != nil {
 		return fmt.Errorf("write run info: %w", err)
 	}
 	return nil
@@ -187,25 +189,14 @@ const infoSize = 32 << 10
 // ReserveInfo reserves the space for run.json, so that WriteInfo can say that the
 // disk is full.
 func (d Dir) ReserveInfo() error {
-	return os.WriteFile(d.Info()+half, make([]byte, infoSize), 0o644)
+	return output.Write(d.reserve(), output.Reserve, make([]byte, infoSize))
 }
 
-// half is the end of the name of an incomplete file.
-const half = ".tmp"
+func (d Dir) reserve() string { return d.Info() + ".tmp" }
 
 // ReplaceFile writes a complete file, or leaves the old one unchanged. On a full
 // disk, half of a file would be worse than none.
-func ReplaceFile(path string, b []byte) error {
-	made := path + half
-	err := os.WriteFile(made, b, 0o644)
-	if err == nil {
-		err = os.Rename(made, path)
-	}
-	if err != nil {
-		os.Remove(made)
-	}
-	return err
-}
+func ReplaceFile(path string, b []byte) error { return output.Write(path, output.Any, b) }
 
 // ReadInfo reads run.json.
 func (d Dir) ReadInfo() (Info, error) {
@@ -223,13 +214,13 @@ func (d Dir) ReadInfo() (Info, error) {
 	return i, nil
 }
 
-// Remove removes a run directory. A folder without a plan stays as it is,
-// because it is not a run directory.
+// Remove removes a run directory. Files that capstan did not write stay. A folder
+// without a plan stays as it is, because it is not a run directory.
 func (d Dir) Remove() error {
 	if _, err := os.Stat(d.Plan()); err != nil {
 		return nil
 	}
-	if err := os.RemoveAll(string(d)); err != nil {
+	if err := output.RemoveRun(string(d)); err != nil {
 		return fmt.Errorf("remove run: %w", err)
 	}
 	return nil

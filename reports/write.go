@@ -8,27 +8,34 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/plan"
 )
 
 // WriteAll writes results.json, junit.xml and report.html into the run
-// directory. Each file is replaced atomically.
+// directory. Each file is replaced atomically. If a file that capstan did not
+// write has one of these names, WriteAll writes nothing and returns an error.
 func WriteAll(r Run) error {
+	if err := output.CheckReports(string(r.Dir)); err != nil {
+		return fmt.Errorf("write report: %w", err)
+	}
 	b, err := r.Results.JSON()
 	if err != nil {
 		return err
 	}
-	if err := plan.ReplaceFile(r.Dir.Results(), b); err != nil {
+	if err := output.Write(r.Dir.Results(), output.Results, b); err != nil {
 		return fmt.Errorf("write report: %w", err)
 	}
-	for path, render := range map[string]func(io.Writer, Run) error{
-		r.Dir.JUnit(): JUnit, r.Dir.Report(): HTML,
-	} {
+	for _, f := range []struct {
+		path   string
+		kind   output.Kind
+		render func(io.Writer, Run) error
+	}{{r.Dir.JUnit(), output.JUnit, JUnit}, {r.Dir.Report(), output.Report, HTML}} {
 		var buf bytes.Buffer
-		if err := render(&buf, r); err != nil {
+		if err := f.render(&buf, r); err != nil {
 			return err
 		}
-		if err := plan.ReplaceFile(path, buf.Bytes()); err != nil {
+		if err := output.Write(f.path, f.kind, buf.Bytes()); err != nil {
 			return fmt.Errorf("write report: %w", err)
 		}
 	}

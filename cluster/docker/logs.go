@@ -16,6 +16,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/pkg/stdcopy"
 
+	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/internal/task"
 )
 
@@ -87,7 +88,7 @@ func (c *Cluster) saveLogFile(ctx context.Context, n *Node, path, folder string)
 			return err
 		}
 		name := strings.TrimSuffix(strings.ReplaceAll(strings.Trim(entry.Name, "/"), "/", "-"), ".log") + ".log"
-		f, err := os.Create(filepath.Join(folder, "file-"+name))
+		f, err := output.OpenLog(filepath.Join(folder, "file-"+name), output.NodeLog)
 		if err == nil {
 			_, err = io.Copy(f, in)
 			err = errors.Join(err, f.Close())
@@ -99,7 +100,7 @@ func (c *Cluster) saveLogFile(ctx context.Context, n *Node, path, folder string)
 }
 
 func (c *Cluster) saveLog(ctx context.Context, id string, earlier []byte, path string) error {
-	f, err := os.Create(path)
+	f, err := output.OpenLog(path, output.NodeLog)
 	if err != nil {
 		return err
 	}

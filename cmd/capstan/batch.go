@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -18,7 +17,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capstan-dev/capstan/harness"
+	"github.com/capstan-dev/capstan/harness/catalog"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/output"
+	"github.com/capstan-dev/capstan/internal/storedplan"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 	"github.com/capstan-dev/capstan/targets"
@@ -92,11 +94,11 @@ type batch struct {
 
 // makeRuns makes the runs, several at a time. makeRuns returns a result for
 // each run, even if the run was not made.
-func (b *batch) makeRuns(cells []cell) ([]madeRun, error) {
+func (b *batch) makeRuns(cells []cell, dirs []string) ([]madeRun, error) {
 	if len(cells) == 0 {
 		fmt.Fprintf(b.err, "part %s of the matrix has no runs, because there are fewer runs than parts\n", b.shard)
 	}
-	parallel, dirs := parallelRuns(cells, b.parallel), b.chooseDirs(cells)
+	parallel := parallelRuns(cells, b.parallel)
 	done, errs := make([]madeRun, len(cells)), make([]error, len(cells))
 	free := make(chan struct{}, parallel)
 	var wg sync.WaitGroup
@@ -128,20 +130,19 @@ func (b *batch) chooseDirs(cells []cell) []string {
 	if !b.resume {
 		return dirs
 	}
-	others := map[string]string{}   // all other directories in the folder, by the text of their plans
+	others := map[string]string{}   // all other directories in the folder, by the meaning of their plans
 	entries, _ := os.ReadDir(b.dir) // without the folder, there are no earlier runs
 	for _, e := range entries {
 		dir := filepath.Join(b.dir, e.Name())
 		if text, err := os.ReadFile(plan.Dir(dir).Plan()); err == nil && !slices.Contains(dirs, dir) {
-			others[string(text)] = dir
+			others[meaningOf(text)] = dir
 		}
 	}
 	for i, c := range cells {
-		text := c.Plan.YAML()
-		had, _ := os.ReadFile(plan.Dir(dirs[i]).Plan())
-		if other, found := others[string(text)]; found && !bytes.Equal(had, text) {
+		meaning := meaningOf(c.Plan.YAML())
+		if other, found := others[meaning]; found && !hasPlan(dirs[i], c.Plan) {
 			dirs[i] = other
-			delete(others, string(text))
+			delete(others, meaning)
 		}
 	}
 	if len(others) > 0 && b.shard == "" {
@@ -149,6 +150,28 @@ func (b *batch) chooseDirs(cells []cell) []string {
 			b.dir, number.Of(len(others), "run"), filepath.Base(slices.Min(slices.Collect(maps.Values(others)))))
 	}
 	return dirs
+}
+
+func meaningOf(saved []byte) string { return storedplan.Meaning(catalog.All(), saved) }
+
+// hasPlan returns true if the run in a directory was made with this plan, by any release.
+func hasPlan(dir string, p plan.Plan) bool {
+	saved, err := os.ReadFile(plan.Dir(dir).Plan())
+	return err == nil && meaningOf(saved) == meaningOf(p.YAML())
+}
+
+// checkDirs returns an error if a run that must be made would replace a file of somebody else.
+func (b *batch) checkDirs(cells []cell, dirs []string) error {
+	for i, dir := range dirs {
+		err := output.CheckRun(dir)
+		if err == nil {
+			continue
+		}
+		if _, finished := readFinished(dir, cells[i].Plan); !finished {
+			return withCode(fileCode(err), err)
+		}
+	}
+	return nil
 }
 
 // nameRuns adds the names of runs to their errors. Equal errors become one
@@ -183,9 +206,6 @@ func (b *batch) makeRun(c cell, dir, announce, name string) (reports.Run, error)
 			fmt.Fprintf(b.err, "%s: finished before\n", announce)
 			return run, nil
 		}
-		if err := plan.Dir(dir).Remove(); err != nil {
-			return reports.Run{}, withCode(exitData, err)
-		}
 	}
 	if b.stop.Err() != nil {
 		return reports.Run{}, withCode(exitInterrupted, errors.New("interrupted before this run"))
@@ -197,11 +217,33 @@ func (b *batch) makeRun(c cell, dir, announce, name string) (reports.Run, error)
 	began := time.Now()
 	p := b.err.followRun(name)
 	defer p.close()
-	run, err := b.app.performRun(c.Experiment, harness.Options{Dir: dir, MeasureMemory: true, Progress: p, StopAtFirst: b.stopAtFirst})
+	run, err := b.replaceRun(c, harness.Options{Dir: dir, MeasureMemory: true, Progress: p, StopAtFirst: b.stopAtFirst})
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.overhead = max(b.overhead, time.Since(began)-minDuration(c))
 	return run, err
+}
+
+// replaceRun makes a run in a directory that may hold an earlier one. If the new run does not
+// start, an earlier run with a verdict stays.
+func (b *batch) replaceRun(c cell, o harness.Options) (reports.Run, error) {
+	if _, err := os.Stat(plan.Dir(o.Dir).Results()); err != nil {
+		if err := output.RemoveRun(o.Dir); err != nil {
+			return reports.Run{}, withCode(exitData, fmt.Errorf("remove run: %w", err))
+		}
+		return b.performRun(c.Experiment, o)
+	}
+	aside := output.NewScratch(o.Dir)
+	if err := output.MoveRun(o.Dir, aside.Path("earlier")); err != nil {
+		return reports.Run{}, withCode(exitData, fmt.Errorf("move the earlier run aside: %w", err))
+	}
+	run, err := b.performRun(c.Experiment, o)
+	if run.History == nil {
+		if failed := errors.Join(output.MoveRun(o.Dir, aside.Path("failed")), aside.Publish("earlier", o.Dir)); failed != nil {
+			return run, worstError(err, withCode(exitData, fmt.Errorf("put the earlier run back: %w", failed)))
+		}
+	}
+	return run, worstError(err, withCode(exitData, aside.Remove(".")))
 }
 
 // fitsBudget returns true if a run will probably end within the time budget.
@@ -229,8 +271,7 @@ func inSim(c cell) bool {
 // readFinished reads a run that has ended. readFinished returns false if there
 // is no such run, or if the run has another plan.
 func readFinished(dir string, p plan.Plan) (reports.Run, bool) {
-	saved, err := os.ReadFile(plan.Dir(dir).Plan())
-	if err != nil || !bytes.Equal(saved, p.YAML()) {
+	if !hasPlan(dir, p) {
 		return reports.Run{}, false
 	}
 	run, err := reports.Load(dir)

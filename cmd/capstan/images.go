@@ -15,6 +15,7 @@ import (
 	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
+	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/targets"
 )
@@ -40,6 +41,12 @@ them there.`,
 	export := a.imagesVerb("export", "Write images to a tar archive; pull or build missing images first", func(ctx context.Context, e *docker.Engine, all []neededImage) error {
 		return a.exportImages(ctx, e, all, file)
 	})
+	export.PreRunE = func(*cobra.Command, []string) error {
+		if file == "" {
+			return nil
+		}
+		return withWriteCode(output.Check(file, output.Images))
+	}
 	export.Flags().StringVarP(&file, "output", "o", "", "`FILE` to write (default: standard output)")
 	cmd.AddCommand(
 		a.imagesVerb("list", "List images, and show which are present", a.listImages),
@@ -184,18 +191,18 @@ func (a *app) exportImages(ctx context.Context, e *docker.Engine, all []neededIm
 	if file == "" {
 		return e.ExportImages(ctx, refs, a.out)
 	}
-	out, err := os.Create(file)
+	out, err := output.Create(file, output.Images)
 	if err != nil {
 		return fmt.Errorf("create archive: %w", err)
 	}
-	if err := errors.Join(e.ExportImages(ctx, refs, out), out.Close()); err != nil {
-		return errors.Join(err, os.Remove(file))
+	defer out.Close()
+	if err := e.ExportImages(ctx, refs, out); err != nil {
+		return err
 	}
-	info, err := os.Stat(file)
-	if err != nil {
-		return fmt.Errorf("look at archive: %w", err)
+	if err := out.Commit(); err != nil {
+		return fmt.Errorf("write archive: %w", err)
 	}
-	fmt.Fprintf(a.err, "%s: %s in %s\n", file, strings.Join(refs, ", "), megabytes(info.Size()))
+	fmt.Fprintf(a.err, "%s: %s in %s\n", file, strings.Join(refs, ", "), megabytes(out.Size()))
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/internal/kubernetes"
+	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/targets/own"
 )
 
@@ -68,7 +69,7 @@ func (a *app) init(file string, w own.Where, k cluster.Kubernetes) error {
 	if err != nil {
 		return withCode(exitData, err)
 	}
-	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+	f, err := output.New(file)
 	if errors.Is(err, os.ErrExist) {
 		return withCode(exitData, fmt.Errorf("%s exists already; remove it, or name another file", file))
 	}

@@ -75,7 +75,7 @@ func testNoRoom(n *namespace) {
 func testRandomKills(n *namespace) {
 	testneeds.Asked(n.T, testneeds.Night)
 	n.startStore(true)
-	n.Cleanup(func() { output(n.T, "", clusterScript, "up") })
+	n.Cleanup(func() { commandOutput(n.T, "", clusterScript, "up") })
 	rng, store := rand.New(rand.NewPCG(1, 1)), []string{"db-0", "db-1", "db-2"}
 	for i := range 30 {
 		victim, out := []string{"harness", "clients", "agent", "harness", "clients", "agent", "machine"}[i%7], fmt.Sprint("kill-", i)
@@ -92,7 +92,7 @@ func testRandomKills(n *namespace) {
 			n.Errorf("%s: exit code %d\n%s", what, code, text)
 		}
 		if victim == "machine" {
-			output(n.T, "", clusterScript, "up")
+			commandOutput(n.T, "", clusterScript, "up")
 		}
 		n.awaitMajority(true, store...)
 		healed := time.Since(ended)
@@ -109,7 +109,7 @@ func (n *namespace) killOne(rng *rand.Rand, victim string, run *exec.Cmd) (what 
 		return fmt.Sprint("harness ", run.Process.Kill())
 	case "machine":
 		machine := fmt.Sprint("m", 1+rng.IntN(3))
-		output(n.T, "", clusterScript, "kill", machine)
+		commandOutput(n.T, "", clusterScript, "kill", machine)
 		return "machine " + machine
 	}
 	const containers = `go-template={{range $p := .items}}{{range $kind, $all := .status}}{{if eq $kind "containerStatuses" "ephemeralContainerStatuses"}}` +

@@ -66,16 +66,16 @@ func TestKubernetes(t *testing.T) {
 
 // prepareCluster copies the images to the machines, and returns the path of capstan.
 func prepareCluster(t *testing.T) string {
-	env := regexp.MustCompile(`KUBECONFIG=(\S+) PATH=\$PATH:(\S+)`).FindStringSubmatch(output(t, "", clusterScript, "env"))
+	env := regexp.MustCompile(`KUBECONFIG=(\S+) PATH=\$PATH:(\S+)`).FindStringSubmatch(commandOutput(t, "", clusterScript, "env"))
 	t.Setenv("KUBECONFIG", env[1])
 	t.Setenv("PATH", env[2]+string(os.PathListSeparator)+os.Getenv("PATH"))
 	t.Setenv("CAPSTAN_AGENT_IMAGE", testAgentImage)
 	t.Setenv("CAPSTAN_IMAGES", "local")
 	program, kv := binary(t), t.TempDir()
-	output(t, "", program, "images", "agent", testAgentImage)
-	output(t, "", "env", "CGO_ENABLED=0", "go", "build", "-o", kv+"/kv", "../../examples/own/kv.go")
-	output(t, output(t, "", "tar", "-c", "-C", kv, "kv"), "docker", "import", "-", "capstan-test-kv:latest")
-	t.Cleanup(func() { output(t, "", "docker", "rmi", testAgentImage, "capstan-test-kv:latest") })
+	commandOutput(t, "", program, "images", "agent", testAgentImage)
+	commandOutput(t, "", "env", "CGO_ENABLED=0", "go", "build", "-o", kv+"/kv", "../../examples/own/kv.go")
+	commandOutput(t, commandOutput(t, "", "tar", "-c", "-C", kv, "kv"), "docker", "import", "-", "capstan-test-kv:latest")
+	t.Cleanup(func() { commandOutput(t, "", "docker", "rmi", testAgentImage, "capstan-test-kv:latest") })
 	engine, err := docker.Connect(t.Context(), nil)
 	targettest.Must(t, err)
 	defer engine.Close()
@@ -86,13 +86,13 @@ func prepareCluster(t *testing.T) string {
 		load = append(load, image.Ref)
 	}
 	built := time.Now()
-	output(t, "", clusterScript, load...)
+	commandOutput(t, "", clusterScript, load...)
 	t.Logf("copying the images took %v", time.Since(built))
 	return program
 }
 
-// output runs a command that must succeed.
-func output(t *testing.T, input, name string, args ...string) string {
+// commandOutput runs a command that must succeed.
+func commandOutput(t *testing.T, input, name string, args ...string) string {
 	t.Helper()
 	var stderr bytes.Buffer
 	cmd := exec.Command(name, args...)
@@ -125,7 +125,7 @@ func newNamespace(t *testing.T, program string) *namespace {
 	targettest.Wait(t, patience, func() error { return exec.Command("kubectl", "-n", n.name, "get", "serviceaccount", "default").Run() })
 	config := regexp.MustCompile(`token: \S+`).ReplaceAllString(n.kubectl("config", "view", "--raw"), "token: "+strings.TrimSpace(n.kubectl("create", "token", "tester")))
 	n.write("kubeconfig", config)
-	output(t, "", "kubectl", "--kubeconfig", filepath.Join(n.dir, "kubeconfig"), "config", "set-context", "--current", "--namespace", n.name)
+	commandOutput(t, "", "kubectl", "--kubeconfig", filepath.Join(n.dir, "kubeconfig"), "config", "set-context", "--current", "--namespace", n.name)
 	return n
 }
 
@@ -140,11 +140,11 @@ func (n *namespace) write(file, text string) {
 
 func (n *namespace) kubectl(args ...string) string {
 	n.Helper()
-	return output(n.T, "", "kubectl", append([]string{"-n", n.name}, args...)...)
+	return commandOutput(n.T, "", "kubectl", append([]string{"-n", n.name}, args...)...)
 }
 
 func (n *namespace) apply(manifest string) {
-	output(n.T, manifest, "kubectl", "-n", n.name, "apply", "-f", "-")
+	commandOutput(n.T, manifest, "kubectl", "-n", n.name, "apply", "-f", "-")
 }
 
 // startStore starts the pods db-0 to db-2, and describes them in db.yaml.
@@ -345,7 +345,7 @@ func testKilledHarness(n *namespace) {
 	n.capstan(exitValid, "up", "redis/single", "--on", "kubernetes", "--name", n.name+"-redis", "--detach")
 	n.wantText(n.capstan(exitValid, "clean", "--on", "kubernetes"), "nothing to remove", "still going on")
 	pid := regexp.MustCompile(`process (\d+)`).FindStringSubmatch(n.capstan(exitValid, "fault", "ls", "--cluster", n.name+"-redis"))[1]
-	output(n.T, "", "kill", "-9", pid, fmt.Sprint(attached.Process.Pid))
+	commandOutput(n.T, "", "kill", "-9", pid, fmt.Sprint(attached.Process.Pid))
 	killed := time.Now()
 	n.awaitMajority(true, "db-0")
 	healed := time.Since(killed)
@@ -397,8 +397,8 @@ func testKilledMachine(n *namespace) {
 	others := strings.Fields(n.kubectl("get", "pods", "-l", "app=db", "--field-selector", "spec.nodeName!="+machine, "-o", "jsonpath={.items[*].metadata.name}"))
 	n.fault("add", "isolate("+others[0]+")")
 	n.awaitMajority(false, others[0])
-	n.Cleanup(func() { output(n.T, "", clusterScript, "up") })
-	output(n.T, "", clusterScript, "kill", machine)
+	n.Cleanup(func() { commandOutput(n.T, "", clusterScript, "up") })
+	commandOutput(n.T, "", clusterScript, "kill", machine)
 	n.fault("heal")
 	n.awaitMajority(true, others...)
 	if lines := down(); len(lines) != 1 || lines[0].Proven || !strings.Contains(lines[0].Problem, "it had no agent for") {

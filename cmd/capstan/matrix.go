@@ -187,6 +187,11 @@ func (a *app) runMatrix(cells []cell, v overviewFlags, f batchFlags) error {
 	if v.dir == "" {
 		v.dir = filepath.Join("runs", time.Now().UTC().Format("20060102T150405.000")+"-matrix")
 	}
+	b := batch{app: a, batchFlags: f, dir: v.dir, began: time.Now()}
+	dirs := b.chooseDirs(cells)
+	if err := cmp.Or(v.checkOutputs(dirs), b.checkDirs(cells, dirs)); err != nil {
+		return err
+	}
 	has := func(file string) bool { _, err := os.Stat(filepath.Join(v.dir, file)); return err == nil }
 	if (has("index.html") || has("junit.xml")) && !has("matrix.json") {
 		return withCode(exitData, fmt.Errorf("%s already holds runs, or other pages; choose another folder", v.dir))
@@ -195,8 +200,7 @@ func (a *app) runMatrix(cells []cell, v overviewFlags, f batchFlags) error {
 	if !f.resume && (has("matrix.json") || slices.ContainsFunc(cells, begun)) {
 		return withCode(exitData, fmt.Errorf("%s already holds runs; choose another folder, or continue a matrix with --resume", v.dir))
 	}
-	b := batch{app: a, batchFlags: f, dir: v.dir, began: time.Now()}
-	done, err := b.makeRuns(cells)
+	done, err := b.makeRuns(cells, dirs)
 	return worstError(err, a.writeOverview(done, v), withCode(exitEnvironment, a.publishMatrix(done, v.dir)))
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 	"github.com/capstan-dev/capstan/reports/overview"
@@ -38,6 +39,11 @@ Runs that differ only in their seeds share a cell.`,
 			if err != nil {
 				return withCode(exitData, err)
 			}
+			for _, run := range runs {
+				if err := output.CheckReports(run); err != nil {
+					return withCode(fileCode(err), err)
+				}
+			}
 			if len(runs) == 1 && runs[0] == args[0] && v.dir+v.baseline+v.site == "" {
 				run, err := a.renderRun(runs[0])
 				if run.History == nil {
@@ -50,6 +56,9 @@ Runs that differ only in their seeds share a cell.`,
 				if len(args) > 1 {
 					v.dir = filepath.Join("runs", time.Now().UTC().Format("20060102T150405.000")+"-overview")
 				}
+			}
+			if err := v.checkOutputs(runs); err != nil {
+				return err
 			}
 			if err := a.readBaseline(&v); err != nil {
 				return err

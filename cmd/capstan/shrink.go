@@ -19,6 +19,7 @@ import (
 	"github.com/capstan-dev/capstan/harness/shrink"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 	"github.com/capstan-dev/capstan/targets"
@@ -226,8 +227,12 @@ func (f *searchFlags) register(cmd *cobra.Command, suffix, doc string, budget ti
 	}
 }
 
-// checkDir returns an error if the output folder already contains a run.
+// checkDir returns an error if the output folder already contains a run, or files of
+// others with the names that a run needs.
 func (f *searchFlags) checkDir() error {
+	if err := output.CheckRun(f.dir); err != nil {
+		return withCode(fileCode(err), err)
+	}
 	if _, err := os.Stat(plan.Dir(f.dir).Plan()); err == nil {
 		return withCode(exitData, fmt.Errorf("%s already holds a run; choose another folder", f.dir))
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/simulate"
 	"github.com/capstan-dev/capstan/checker/simulate/closed"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/internal/suggest"
 )
 
@@ -114,7 +114,7 @@ type answer struct {
 	Refutes []string `json:"refutes"`
 }
 
-func (a *app) simulate(o simulateOptions) (err error) {
+func (a *app) simulate(o simulateOptions) error {
 	at := slices.Index(simulated(), o.workload)
 	if at < 0 {
 		return usage("unknown workload %q%s; there are: %s", o.workload, suggest.Hint(o.workload, simulated()), strings.Join(simulated(), ", "))
@@ -133,24 +133,44 @@ func (a *app) simulate(o simulateOptions) (err error) {
 	if o.format != "edn" && o.format != "jsonl" {
 		return usage("unknown format %q; there are: edn, jsonl", o.format)
 	}
-	out := a.out
-	if o.out != "" {
-		f, ferr := os.Create(o.out)
-		if ferr != nil {
-			return withCode(exitEnvironment, ferr)
-		}
-		defer func() { err = errors.Join(err, withCode(exitEnvironment, f.Close())) }()
-		out = f
+	if o.answers == "" {
+		_, err := a.writeHistory(o)
+		return err
 	}
+	f, err := output.Create(o.answers, output.Answers)
+	if err != nil {
+		return withWriteCode(err)
+	}
+	defer f.Close()
+	planted, err := a.writeHistory(o)
+	if err != nil {
+		return err
+	}
+	if err := o.writeAnswers(f, planted); err != nil {
+		return withWriteCode(err)
+	}
+	return withWriteCode(f.Commit())
+}
+
+// writeHistory runs the simulation, and returns the anomalies that it has added.
+func (a *app) writeHistory(o simulateOptions) ([]simulate.Planted, error) {
 	write := a.writeSimulated
 	if o.workload == closed.Name {
 		write = writeClosed
 	}
-	planted, err := write(out, o)
-	if err != nil {
-		return err
+	if o.out == "" {
+		return write(a.out, o)
 	}
-	return withCode(exitEnvironment, o.writeAnswers(planted))
+	f, err := output.Create(o.out, output.Simulation)
+	if err != nil {
+		return nil, withWriteCode(err)
+	}
+	defer f.Close()
+	planted, err := write(f, o)
+	if err != nil {
+		return nil, err
+	}
+	return planted, withWriteCode(f.Commit())
 }
 
 // formatOf returns the format of a file, according to the end of its name.
@@ -194,10 +214,7 @@ func (a *app) writeSimulated(out io.Writer, o simulateOptions) ([]simulate.Plant
 	return planted, nil
 }
 
-func (o *simulateOptions) writeAnswers(planted []simulate.Planted) error {
-	if o.answers == "" {
-		return nil
-	}
+func (o *simulateOptions) writeAnswers(w io.Writer, planted []simulate.Planted) error {
 	all := answers{Isolation: o.Isolation, Workload: o.workload, Transactions: o.Transactions, Seed: o.Seed, Planted: []answer{}}
 	for _, p := range planted {
 		finding := simulate.Finding(p.Anomaly)
@@ -207,5 +224,6 @@ func (o *simulateOptions) writeAnswers(planted []simulate.Planted) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(o.answers, append(b, '\n'), 0o644)
+	_, err = w.Write(append(b, '\n'))
+	return err
 }

@@ -58,7 +58,7 @@ func (a *app) printOverview(runs []overview.Run, v overviewFlags) error {
 	if err == nil && v.site != "" {
 		site, err = o.WriteSite(v.site)
 	}
-	err = withCode(exitEnvironment, err)
+	err = withWriteCode(err)
 	if v.json {
 		return worstError(err, withCode(exitBug, o.JSON(a.out)))
 	}

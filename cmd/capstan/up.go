@@ -154,7 +154,8 @@ func (a *app) serveCluster(l net.Listener, srv *live.Server) error {
 		return withCode(exitEnvironment, fmt.Errorf("keep cluster %s: %w; `capstan clean --run %s` removes what is left", srv.Name, err, srv.Name))
 	}
 	fmt.Fprintf(a.err, "cluster %s is down\n", srv.Name)
-	if log := os.Getenv(envLog); log != "" {
+	log := os.Getenv(envLog)
+	if detached, _ := filepath.Match(logPattern(srv.Name), filepath.Base(log)); detached { // the user may have set the variable, too
 		_ = os.Remove(log) // nobody needs the log of a cluster that ended well
 	}
 	return nil
@@ -162,6 +163,8 @@ func (a *app) serveCluster(l net.Listener, srv *live.Server) error {
 
 // envLog is the variable that tells a process in the background where its log is.
 const envLog = "CAPSTAN_LOG"
+
+func logPattern(cluster string) string { return "capstan-" + cluster + "-*.log" }
 
 // closeWith calls a function that closes something. The function gets its own
 // time limit, and also runs after a signal.
@@ -201,7 +204,7 @@ func (a *app) detach(name string) error {
 	if err != nil {
 		return withCode(exitBug, fmt.Errorf("find this program: %w", err))
 	}
-	log, err := os.CreateTemp("", "capstan-"+name+"-*.log")
+	log, err := os.CreateTemp("", logPattern(name))
 	if err != nil {
 		return withCode(exitEnvironment, fmt.Errorf("create a log: %w", err))
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"github.com/capstan-dev/capstan/harness/recorded"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/output"
 )
 
 const onlyLinearizable = "only a check of linearizability has a certificate; use --model txn for transactions, and --model grow-set for sets"
@@ -27,41 +27,35 @@ func (a *app) withCertificates(file string, histories []string, o recorded.Optio
 	if len(histories) != 1 {
 		return usage("--certificate goes with one history, not %d", len(histories))
 	}
-	if holdsHistory(file, histories[0], o) {
+	f, err := output.Create(file, output.Certificate)
+	if output.IsForeign(err) && sameFile(file, histories[0]) {
 		return withCode(exitData, fmt.Errorf("--certificate %s would overwrite a history; choose another file", file))
 	}
-	f, err := os.Create(file)
 	if err != nil {
 		return withCode(exitData, fmt.Errorf("create certificate: %w", err))
 	}
+	defer f.Close()
 	w := bufio.NewWriter(f)
 	o.Certificates = w
 	err = check(o)
-	if werr := errors.Join(w.Flush(), f.Close()); werr != nil {
+	werr := w.Flush()
+	judged := slices.Contains([]int{exitValid, exitInvalid, exitUnknown, exitMissed}, codeOf(err))
+	if werr == nil && judged { // otherwise, an earlier certificate stays
+		werr = f.Commit()
+	}
+	if werr != nil {
 		return withCode(exitData, fmt.Errorf("write certificate: %w", werr))
 	}
-	if info, serr := os.Stat(file); err == nil && serr == nil && info.Mode().IsRegular() && info.Size() == 0 {
+	if err == nil && f.Size() == 0 {
 		fmt.Fprintf(a.err, "note: %s is empty: %s\n", file, onlyLinearizable)
 	}
 	return err
 }
 
-// holdsHistory reports whether a file contains a history. The checked file always counts as one.
-func holdsHistory(file, checked string, o recorded.Options) bool {
-	info, err := os.Stat(file)
-	if err != nil || !info.Mode().IsRegular() {
-		return false
-	}
-	if other, err := os.Stat(checked); err == nil && os.SameFile(info, other) {
-		return true
-	}
-	f, err := history.OpenFile(file)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	h, _, _ := f.Read(o.Ignore...) // a damaged history is worth keeping, too
-	return h != nil && len(h.Events) > 0
+func sameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
 func (a *app) verifyCommand() *cobra.Command {

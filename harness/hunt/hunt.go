@@ -12,6 +12,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/capstan-dev/capstan/checker"
@@ -19,6 +21,8 @@ import (
 	"github.com/capstan-dev/capstan/harness/shrink"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/output"
+	"github.com/capstan-dev/capstan/internal/storedplan"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 	"github.com/capstan-dev/capstan/reports/overview"
@@ -102,7 +106,7 @@ func Open(catalog harness.Catalog, first harness.Experiment, dir string) (*Hunt,
 	b, err := os.ReadFile(h.stateFile())
 	if errors.Is(err, fs.ErrNotExist) {
 		if files, _ := os.ReadDir(h.dir); len(files) > 0 {
-			return nil, badData(fmt.Errorf("%s holds something else than a hunt; choose another folder", h.dir))
+			return nil, badData(fmt.Errorf("%s holds something else than a hunt, like %s; choose another folder", h.dir, files[0].Name()))
 		}
 		h.savedState = now
 		return h, nil
@@ -113,7 +117,10 @@ func Open(catalog harness.Catalog, first harness.Experiment, dir string) (*Hunt,
 	if err != nil {
 		return nil, badData(fmt.Errorf("read the earlier hunt %s: %w", h.stateFile(), err))
 	}
-	if h.Plan != now.Plan {
+	if err := h.checkFolder(); err != nil {
+		return nil, badData(err)
+	}
+	if storedplan.Meaning(catalog, []byte(h.Plan)) != storedplan.Meaning(catalog, []byte(now.Plan)) {
 		return nil, badData(fmt.Errorf("%s holds a hunt with another plan; choose another folder", h.dir))
 	}
 	for i := range h.Groups { // the folder may have moved
@@ -122,6 +129,25 @@ func Open(catalog harness.Catalog, first harness.Experiment, dir string) (*Hunt,
 		}
 	}
 	return h, nil
+}
+
+// checkFolder returns an error if the hunt would replace a file of somebody else.
+func (h *Hunt) checkFolder() error {
+	if err := cmp.Or(output.Check(h.stateFile(), output.Hunt), output.CheckOverview(h.dir)); err != nil {
+		return err
+	}
+	next := h.Total() + 1
+	if slices.ContainsFunc(h.Groups, func(g group) bool { return g.Open }) {
+		next--
+	}
+	entries, err := os.ReadDir(h.dir)
+	for _, e := range entries {
+		digits, _, named := strings.Cut(e.Name(), "-")
+		if n, _ := strconv.Atoi(digits); named && e.IsDir() && n >= next {
+			err = cmp.Or(err, output.CheckRun(filepath.Join(h.dir, e.Name())))
+		}
+	}
+	return err
 }
 
 func badData(err error) error {
@@ -153,7 +179,7 @@ func (h *Hunt) save() error {
 	}
 	b, err := json.Marshal(h.savedState)
 	if err == nil {
-		err = plan.ReplaceFile(h.stateFile(), b)
+		err = output.Write(h.stateFile(), output.Hunt, b)
 	}
 	if err != nil {
 		return fmt.Errorf("save the hunt: %w", err)
@@ -226,8 +252,8 @@ func (h *Hunt) finishOpen(ctx context.Context) error {
 	old := h.Groups[i].Run.Dir
 	h.Groups = slices.Delete(h.Groups, i, i+1) // its run is judged again, as if it were the next run
 	dir := h.runDir("run")
-	if _, missing := os.Stat(dir); missing != nil { // a hunt that was killed has already moved the run
-		_ = os.Rename(old, dir) // if the rename fails, Judge finds no run
+	if _, missing := os.Stat(plan.Dir(dir).History()); missing != nil { // a hunt that was killed has already moved the run
+		_ = output.MoveRun(old, dir) // if this fails, Judge finds no run
 	}
 	run, err := h.catalog.Judge(ctx, dir, harness.Limits{VerdictOnly: true})
 	if err != nil {
@@ -247,7 +273,7 @@ func (h *Hunt) makeRun(ctx context.Context, s harness.Experiment, dir string) (r
 	o := h.Each
 	o.Dir, o.VerdictOnly = dir, true
 	o.StopAtFirst = true
-	_ = os.RemoveAll(o.Dir) // left by a hunt that was killed
+	_ = output.RemoveRun(o.Dir) // left by a hunt that was killed
 	run, err := s.Run(ctx, o)
 	run.Dir, run.Plan = plan.Dir(o.Dir), s.Plan
 	if err != nil && o.Stop.Err() == nil {
@@ -269,7 +295,7 @@ func (h *Hunt) addRun(ctx context.Context, run reports.Run, trouble error) error
 		}
 		h.addGroup(g)
 	}
-	return os.RemoveAll(string(run.Dir))
+	return output.RemoveRun(string(run.Dir))
 }
 
 // findCause finds out which faults the violation of a run needs. If an earlier
@@ -294,16 +320,16 @@ func (h *Hunt) findCause(ctx context.Context, run reports.Run) error {
 			again, _ := h.makeRun(ctx, s, string(run.Dir)+"-again")
 			switch {
 			case again.History != nil && again.Results.Verdict == checker.Invalid:
-				return errors.Join(os.RemoveAll(string(run.Dir)), h.findCause(ctx, again))
+				return errors.Join(output.RemoveRun(string(run.Dir)), h.findCause(ctx, again))
 			case again.History == nil || again.Results.Verdict != checker.Valid: // such a run does not show whether the violation needs the faults
-				return errors.Join(os.RemoveAll(string(again.Dir)), h.shrinkRun(ctx, run, anomaly))
+				return errors.Join(output.RemoveRun(string(again.Dir)), h.shrinkRun(ctx, run, anomaly))
 			}
-			if err := os.RemoveAll(string(again.Dir)); err != nil {
+			if err := output.RemoveRun(string(again.Dir)); err != nil {
 				return err
 			}
 		}
 		h.Groups[i].Run.Times++
-		return os.RemoveAll(string(run.Dir))
+		return output.RemoveRun(string(run.Dir))
 	}
 	return h.shrinkRun(ctx, run, anomaly)
 }
@@ -322,7 +348,7 @@ func kindsOf(faults []history.Window) []string {
 // run.
 func (h *Hunt) shrinkRun(ctx context.Context, run reports.Run, anomaly shrink.Anomaly) error {
 	dir := h.runDir(anomaly.Kind)
-	_ = os.RemoveAll(dir) // left by a hunt that was killed
+	_ = output.RemoveRun(dir) // left by a hunt that was killed
 	r, err := shrink.Run(ctx, h.catalog, run, shrink.Options{Dir: dir, Budget: shrinkTime, Each: h.Each, Say: func(string) {}})
 	if err != nil {
 		h.Warn(err)
@@ -354,7 +380,7 @@ func (h *Hunt) shrinkRun(ctx context.Context, run reports.Run, anomaly shrink.An
 		g.Run.Title = fmt.Sprintf("It is not known yet what the violation %s needs. The next hunt in this folder continues the search.", anomaly.Kind)
 	}
 	h.addGroup(g)
-	return os.RemoveAll(other)
+	return output.RemoveRun(other)
 }
 
 // addGroup adds a group, and reports a new finding. An earlier group becomes

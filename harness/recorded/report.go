@@ -1,6 +1,7 @@
 package recorded
 
 import (
+	"cmp"
 	"fmt"
 	"hash/maphash"
 	"math/bits"
@@ -10,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 )
@@ -35,7 +37,7 @@ func Report(dir string, f *history.File, o Options, res reports.Results, version
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return r, fmt.Errorf("create run directory: %w", err)
 	}
-	if err := history.WriteFile(r.Dir.History(), h); err != nil {
+	if err := writeHistory(r.Dir, h); err != nil {
 		return r, err
 	}
 	info := plan.Info{Capstan: version, Command: command, Nodes: nodesOf(h), Recorded: &plan.Recorded{File: filepath.Base(f.Name), Model: res.Model}}
@@ -54,6 +56,21 @@ func Report(dir string, f *history.File, o Options, res reports.Results, version
 	}
 	r.Plan, r.History.Clients = info.Recorded.Plan(), res.Clients
 	return r, reports.WriteAll(r)
+}
+
+func writeHistory(d plan.Dir, h *history.History) error {
+	f, err := output.Create(d.History(), output.History)
+	if err != nil {
+		return fmt.Errorf("write history: %w", err)
+	}
+	defer f.Close()
+	if err := history.Write(f, h); err != nil {
+		return err
+	}
+	if err := f.Commit(); err != nil {
+		return fmt.Errorf("write history: %w", err)
+	}
+	return nil
 }
 
 // ForReport returns options with which Check leaves its history to Report. Report then reads
@@ -101,17 +118,16 @@ func (k *keptHistory) hash(h *history.History) (sum uint64) {
 }
 
 // CanReport returns an error if a folder contains a run that capstan made
-// itself. If the folder contains a report about a recorded history, the new
-// report replaces it.
+// itself, or if the report would replace a file that capstan did not write. If the
+// folder contains a report about a recorded history, the new report replaces it.
 func CanReport(dir string) error {
 	d := plan.Dir(dir)
-	if _, err := os.Stat(d.History()); err != nil {
-		return nil
+	if _, err := os.Stat(d.History()); err == nil {
+		if info, err := d.ReadInfo(); err != nil || info.Recorded == nil {
+			return fmt.Errorf("%s already holds another history, %s; choose another folder", dir, d.History())
+		}
 	}
-	if info, err := d.ReadInfo(); err != nil || info.Recorded == nil {
-		return fmt.Errorf("%s already holds another history; choose another folder", dir)
-	}
-	return nil
+	return cmp.Or(output.Check(d.History(), output.History), output.Check(d.Info(), output.Info), output.CheckReports(dir))
 }
 
 func nodesOf(h *history.History) []string {

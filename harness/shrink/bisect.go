@@ -34,7 +34,10 @@ func Bisect(ctx context.Context, catalog harness.Catalog, begin plan.Plan, want 
 		begin.Expect = plan.Violation
 	}
 	o.Each.Reuse = new(harness.Reuse)
-	p := &planRunner{ctx: ctx, catalog: catalog, want: want, Options: o}
+	p, err := newPlanRunner(ctx, catalog, want, o)
+	if err != nil {
+		return "", err
+	}
 	p.stopAfter(o.Budget)
 	defer func() { err = errors.Join(err, p.close()) }()
 	latest := begin

@@ -12,7 +12,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/internal/chance"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 )
@@ -96,7 +96,11 @@ func newSearch(ctx context.Context, catalog harness.Catalog, first reports.Run, 
 	if o.Each.Reuse == nil {
 		o.Each.Reuse = new(harness.Reuse)
 	}
-	p := &planRunner{ctx: ctx, catalog: catalog, want: want, Options: o, exact: first.Info.Virtual, expectedRate: usualRate}
+	p, err := newPlanRunner(ctx, catalog, want, o)
+	if err != nil {
+		return nil, nil, err
+	}
+	p.exact, p.expectedRate = first.Info.Virtual, usualRate
 	p.stopAfter(time.Duration(share * float64(o.Budget)))
 	begin := candidate{Plan: first.Plan, nodes: first.Info.Nodes}
 	begin.faults, begin.TimeLimit = harness.InjectedFaults(first.History, begin.TimeLimit)
@@ -168,9 +172,19 @@ type planRunner struct {
 	expectedRate float64
 
 	runs, failures int
-	err            error  // why the search ended early
-	doubt          error  // why the last run without the anomaly does not count
-	last, best     string // the run directories of the last run with the anomaly, and of the smallest one
+	err            error // why the search ended early
+	doubt          error // why the last run without the anomaly does not count
+
+	probes     output.Scratch // has the run directories
+	last, best string         // the names of the last run with the anomaly, and of the smallest one
+}
+
+// newPlanRunner returns an error if the result would replace a file of somebody else.
+func newPlanRunner(ctx context.Context, catalog harness.Catalog, want Anomaly, o Options) (*planRunner, error) {
+	if err := output.CheckRun(o.Dir); err != nil {
+		return nil, withBadData(err)
+	}
+	return &planRunner{ctx: ctx, catalog: catalog, want: want, Options: o, probes: output.NewScratch(o.Dir)}, nil
 }
 
 // stopAfter ends all runs after the given time.
@@ -184,8 +198,8 @@ func (p *planRunner) stopAfter(d time.Duration) {
 // close removes the folders and the cluster that the runs have left.
 func (p *planRunner) close() error {
 	p.cancel()
-	os.RemoveAll(p.probeDir())
-	os.Remove(p.Dir) // only succeeds if the search has left nothing there
+	p.probes.Remove(".")
+	output.RemoveEmpty(p.Dir)
 	return p.Each.Reuse.Close(p.ctx)
 }
 
@@ -199,8 +213,6 @@ func (p *planRunner) describeEnd() string {
 	}
 	return "the time ran out"
 }
-
-func (p *planRunner) probeDir() string { return filepath.Join(p.Dir, "probes") }
 
 // testPlan runs a plan until it is certain whether the plan shows the anomaly. If several runs in a
 // row have no verdict, the result is noAnswer.
@@ -252,9 +264,9 @@ func (p *planRunner) describePlan(found state) string {
 
 // keepLastRun keeps the last run as the smallest run so far.
 func (p *planRunner) keepLastRun(smaller plan.Plan) {
-	os.RemoveAll(p.best)
+	p.probes.Remove(p.best)
 	p.best, p.last = p.last, ""
-	if err := os.WriteFile(plan.Dir(p.Dir).Plan(), smaller.YAML(), 0o644); err != nil {
+	if err := output.Write(plan.Dir(p.Dir).Plan(), output.Plan, smaller.YAML()); err != nil {
 		p.err = withBadData(fmt.Errorf("save plan: %w", err))
 	}
 }
@@ -277,7 +289,8 @@ func (p *planRunner) runOnce(smaller plan.Plan) (known witness, found state, err
 	}
 	p.runs++
 	o := p.Each
-	o.Dir, o.Stop = filepath.Join(p.probeDir(), fmt.Sprintf("%s-%d", filepath.Base(p.Dir), p.runs)), p.stop
+	name := fmt.Sprintf("%s-%d", filepath.Base(p.Dir), p.runs)
+	o.Dir, o.Stop = p.probes.Path(name), p.stop
 	o.VerdictOnly = len(smaller.Require) == 0
 	if !p.exact { // a run in real time takes long, so end it at the anomaly
 		o.StopAt = p.want.FoundBy
@@ -289,7 +302,7 @@ func (p *planRunner) runOnce(smaller plan.Plan) (known witness, found state, err
 		return known, noAnswer, err
 	}
 	if run.History == nil {
-		os.RemoveAll(o.Dir)
+		p.probes.Remove(name)
 		if p.failures++; p.failures >= maxFailures && !(e != nil && e.Cause == harness.BadPlan) {
 			p.err = fmt.Errorf("%s in a row were not possible: %w", number.Of(p.failures, "run"), err)
 		}
@@ -301,19 +314,19 @@ func (p *planRunner) runOnce(smaller plan.Plan) (known witness, found state, err
 	}
 	known, shown := p.want.shownBy(run)
 	if err := p.stop.Err(); err != nil && (p.exact || !shown) { // at its normal end, the run might have had another result
-		os.RemoveAll(o.Dir)
+		p.probes.Remove(name)
 		return known, noAnswer, err
 	}
 	if !shown {
-		os.RemoveAll(o.Dir)
+		p.probes.Remove(name)
 		if why := p.whyInconclusive(run); why != "" {
 			p.doubt = errors.New(why)
 			return known, noAnswer, nil
 		}
 		return known, isGood, nil
 	}
-	os.RemoveAll(p.last)
-	p.last = o.Dir
+	p.probes.Remove(p.last)
+	p.last = name
 	return known, isBad, nil
 }
 
@@ -346,12 +359,11 @@ func (p *planRunner) measureRate(smallest plan.Plan) chance.Share {
 
 // finish moves the smallest run into the folder of the result, and writes its report.
 func (p *planRunner) finish(smallest plan.Plan) (reports.Run, error) {
-	d := plan.Dir(p.Dir)
-	files, err := os.ReadDir(p.best)
-	for _, f := range files {
-		err = errors.Join(err, os.Rename(filepath.Join(p.best, f.Name()), filepath.Join(p.Dir, f.Name())))
+	err := p.probes.Publish(p.best, p.Dir)
+	if err == nil {
+		err = output.Write(plan.Dir(p.Dir).Plan(), output.Plan, smallest.YAML())
 	}
-	if err := errors.Join(err, os.WriteFile(d.Plan(), smallest.YAML(), 0o644)); err != nil {
+	if err != nil {
 		return reports.Run{}, fmt.Errorf("keep the smallest run: %w", err)
 	}
 	run, err := p.catalog.Judge(p.ctx, p.Dir, harness.Limits{})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -52,9 +51,7 @@ func TestRunWithoutViolation(t *testing.T) {
 // TestFullDiskIsNoAnswer checks that a run which cannot be saved does not count.
 func TestFullDiskIsNoAnswer(t *testing.T) {
 	o := options(t)
-	if err := os.MkdirAll(filepath.Join(o.Dir, "probes", "small-1", "run.json"), 0o755); err != nil { // the run cannot write this file
-		t.Fatal(err)
-	}
+	o.Dir = filepath.Join(o.Dir, strings.Repeat("x", 255)) // the names of the runs are longer, so they cannot be saved
 	_, err := shrink.Run(t.Context(), catalog.All(), violatingRun(t), o)
 	var e *harness.Error
 	if !errors.As(err, &e) || e.Cause != harness.BadData || strings.Contains(err.Error(), "did not show") {

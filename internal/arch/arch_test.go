@@ -24,7 +24,7 @@ const module = "github.com/capstan-dev/capstan"
 // import only packages from lower rows, and the packages of the folders that
 // contain it.
 var layers = [][]string{
-	{"history", "internal/chance", "internal/clientpod", "internal/jsonvalue", "internal/memory", "internal/number", "internal/suggest", "internal/task", "internal/testneeds", "internal/words", "reports/internal/junit"},
+	{"history", "internal/chance", "internal/clientpod", "internal/jsonvalue", "internal/memory", "internal/number", "internal/output", "internal/suggest", "internal/task", "internal/testneeds", "internal/words", "reports/internal/junit"},
 	{"internal/search"},
 	{"linearize/internal"},
 	{"linearize"},
@@ -57,7 +57,7 @@ var layers = [][]string{
 	{"targets/own"}, // speaks the protocols of others
 	{"reports"},
 	{"harness", "internal/etcdreport"},
-	{"harness/shrink"}, // repeats runs
+	{"harness/shrink", "internal/storedplan"}, // they repeat and compare runs
 	{"harness/hunt"},
 	{"harness/catalog/parts"},
 	{"harness/catalog"},

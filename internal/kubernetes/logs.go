@@ -12,6 +12,7 @@ import (
 
 	core "k8s.io/api/core/v1"
 
+	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/internal/task"
 )
 
@@ -48,7 +49,7 @@ func saveLog(dir, node, name string, write func(io.Writer) error) error {
 	err := os.MkdirAll(filepath.Join(dir, node), 0o755)
 	var f *os.File
 	if err == nil {
-		f, err = os.Create(filepath.Join(dir, node, name+".log"))
+		f, err = output.OpenLog(filepath.Join(dir, node, name+".log"), output.NodeLog)
 	}
 	if err == nil {
 		err = errors.Join(write(f), f.Close())

@@ -32,6 +32,8 @@ func Group(runs []Run) []*Cell {
 	var cells []*Cell
 	byKey := map[string]*Cell{}
 	for _, r := range runs {
+		// One release saved the format of the plan among the settings.
+		r.Settings = slices.DeleteFunc(slices.Clone(r.Settings), func(s string) bool { return strings.HasPrefix(s, "format=") })
 		key := identity(r)
 		c := byKey[key]
 		if c == nil {

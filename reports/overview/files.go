@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/checker"
+	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/internal/words"
-	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 	"github.com/capstan-dev/capstan/reports/internal/junit"
 )
@@ -24,22 +24,27 @@ import (
 // Write writes the overview into its folder in all formats, and returns the
 // paths of the files.
 func (o *Overview) Write() ([]string, error) {
+	if err := output.CheckOverview(o.Dir); err != nil {
+		return nil, fmt.Errorf("write overview: %w", err)
+	}
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, fmt.Errorf("write overview: %w", err)
 	}
 	var files []string
 	for _, f := range []struct {
 		name   string
+		kind   output.Kind
 		render func(io.Writer) error
 	}{
-		{"index.html", o.HTML}, {"matrix.md", o.Markdown}, {"matrix.csv", o.CSV}, {"matrix.json", o.JSON}, {"junit.xml", o.JUnit},
+		{"index.html", output.Overview, o.HTML}, {"matrix.md", output.MatrixText, o.Markdown}, {"matrix.csv", output.MatrixCSV, o.CSV},
+		{"matrix.json", output.MatrixJSON, o.JSON}, {"junit.xml", output.JUnit, o.JUnit},
 	} {
 		var b bytes.Buffer
 		if err := f.render(&b); err != nil {
 			return files, err
 		}
 		path := filepath.Join(o.Dir, f.name)
-		if err := plan.ReplaceFile(path, b.Bytes()); err != nil {
+		if err := output.Write(path, f.kind, b.Bytes()); err != nil {
 			return files, fmt.Errorf("write overview: %w", err)
 		}
 		files = append(files, path)

@@ -247,7 +247,7 @@ func settings(p plan.Plan) []string {
 	for line := range strings.Lines(string(p.YAML())) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
 		switch key {
-		case "target", "workload", "seed", "faults", "boot-timeout", "check-timeout", "check-memory":
+		case "format", "target", "workload", "seed", "faults", "boot-timeout", "check-timeout", "check-memory":
 		default:
 			all = append(all, key+"="+value)
 		}

@@ -1,19 +1,21 @@
 package overview
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
 	"strings"
+
+	"github.com/capstan-dev/capstan/internal/output"
 )
 
 // WriteSite writes the overview to another folder, with a copy of each report
 // and its plan. You can put this folder on a web site. WriteSite returns the
 // path of the first page.
 func (o *Overview) WriteSite(dir string) (string, error) {
+	if err := output.CheckOverview(dir); err != nil {
+		return "", fmt.Errorf("write web site: %w", err)
+	}
 	site := *o
 	site.Dir, site.Cells = dir, nil
 	names := map[string]int{}
@@ -27,7 +29,7 @@ func (o *Overview) WriteSite(dir string) (string, error) {
 					name += fmt.Sprintf("-%d", names[name])
 				}
 				from := filepath.Join(o.Dir, filepath.FromSlash(r.Dir))
-				if err := copyReport(from, filepath.Join(dir, name)); err != nil {
+				if err := output.CopyToSite(from, filepath.Join(dir, name)); err != nil {
 					return "", fmt.Errorf("write web site: %w", err)
 				}
 				r.Dir, r.Rerun = name, strings.ReplaceAll(r.Rerun, from, name)
@@ -41,25 +43,4 @@ func (o *Overview) WriteSite(dir string) (string, error) {
 		return "", err
 	}
 	return files[0], nil
-}
-
-// copyReport copies the report and the plan of a run. There is no plan if
-// another tool recorded the history.
-func copyReport(from, to string) error {
-	if err := os.MkdirAll(to, 0o755); err != nil {
-		return err
-	}
-	for _, name := range []string{"report.html", "plan.yaml"} {
-		b, err := os.ReadFile(filepath.Join(from, name))
-		if name == "plan.yaml" && errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err == nil {
-			err = os.WriteFile(filepath.Join(to, name), b, 0o644)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

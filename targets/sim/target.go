@@ -15,6 +15,7 @@ import (
 
 	"github.com/capstan-dev/capstan/cluster"
 	world "github.com/capstan-dev/capstan/cluster/sim"
+	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/targets"
 )
 
@@ -190,7 +191,8 @@ func (s *system) Logs(_ context.Context, dir string) error {
 		if err := os.MkdirAll(at, 0o755); err != nil {
 			return fmt.Errorf("write logs of %s: %w", node, err)
 		}
-		if err := os.WriteFile(filepath.Join(at, "node.log"), append(head[:len(head):len(head)], s.world.NodeLog(node)...), 0o644); err != nil {
+		text := append(head[:len(head):len(head)], s.world.NodeLog(node)...)
+		if err := output.Write(filepath.Join(at, "node.log"), output.NodeLog, text); err != nil {
 			return fmt.Errorf("write logs of %s: %w", node, err)
 		}
 	}
