@@ -245,7 +245,7 @@ func makeDir(dir string, p plan.Plan) (plan.Dir, error) {
 		}
 	}
 	if err := output.CheckRun(dir); err != nil {
-		return d, err
+		return d, fmt.Errorf("create run directory: %w", err)
 	}
 	if err := makeFolder(dir, p.Endpoint.Secret()); err != nil {
 		return d, fmt.Errorf("create run directory: %w", err)

@@ -72,12 +72,13 @@ const (
 func (k Kind) beginning() string {
 	switch k {
 	case Info:
-		return `^\{ ("format": \d+, )?"capstan": ` + text + `, "started": "`
+		return `^\{(?s:.*)"capstan": ` + text + `, "started": "`
 	case Reserve: // earlier releases wrote run.json into this file, and then renamed it
 		return `^\x00+$|` + Info.beginning()
 	case Results:
 		return `^\{ "version": \d+, ("file": ` + text + `, )?("model": ` + text + `, )?("clients": \{ "-?\d+": "|` +
-			`"judged": \{ "history\.jsonl": "|"verdict": "(valid|invalid|unknown)", ("promise": ` + text + `, )?"reason": ` + text + `, "checks": )`
+			`"judged": \{ "history\.jsonl": "|"verdict": "(valid|invalid|unknown)", ("promise": ` + text + `, )?"reason": ` + text + `, "checks": )|` +
+			`^\{ "version": (\d+,? )?$` // nearly all of it is lost
 	case Report:
 		return pageHead + `<meta name="generator" content="capstan\s`
 	case Overview:
