@@ -240,7 +240,7 @@ func makeDir(dir string, p plan.Plan) (plan.Dir, error) {
 		return d, fmt.Errorf("run directory %s already holds a history; choose another one", dir)
 	}
 	for _, file := range []string{d.Plan(), d.Report(), d.JUnit()} { // a killed run leaves these files too, but also a log
-		if exists(file) && !exists(d.Log()) {
+		if info, err := os.Stat(file); err == nil && info.Size() > 0 && !exists(d.Log()) {
 			return d, fmt.Errorf("%s is not from a single run, and would be overwritten; choose another folder for the run", file)
 		}
 	}
