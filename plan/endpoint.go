@@ -31,11 +31,59 @@ func NewEndpoint(addresses ...string) Endpoint { return Endpoint{given: strings.
 var (
 	nameInEndpoint = regexp.MustCompile(`\$\{([^{}]+)\}`)
 	// A password stands before the last @, or is the value of a field with a
-	// name like "password". The expression may also match a text that is not a
+	// name like "password". The expressions may also match a text that is not a
 	// secret.
-	secretInEndpoint = regexp.MustCompile(`(?m:^)(?:[a-zA-Z][\w+.-]*://)?(?:\$\{[^{}]*\}|[^:@/?#\s$])*:(.+)@` +
-		`|(?i:[\w.-]*(?:password|passwd|pwd|secret|token|credentials?|signature|key))\s*=\s*('[^']*'|"[^"]*"|[^&;\s]+)`)
+	passwordInURL = regexp.MustCompile(`^(?:\$\{[^{}]*\}|[^:/?#\s$])*:(.+)@`)
+	secretField   = regexp.MustCompile(`(?i)[\w.-]*(?:password|passwd|pwd|secret|token|credentials?|signature|key)` +
+		`\s*=\s*('[^']*'|"[^"]*"|[^&;\s]+)`)
+	// plainField matches those of these fields that name a file, a column or a switch.
+	plainField = regexp.MustCompile(`(?i)^(?:ssl|tls|partition|routing|shard|sort|hash|range|row|public|cache|idempotency)[_.-]?key\s*=` +
+		`|^[^=]*=\s*(?:true|false)$`)
+
+	scheme = regexp.MustCompile(`^(?:jdbc:)?[a-zA-Z][\w+.-]*://`)
+	// hosts matches a list of hosts with their ports, up to the path or the query.
+	hosts = regexp.MustCompile(`^` + host + `(?:,` + host + `)*(?:[/?#]|$)`)
+	// serverAfterPassword matches the end of a password and a host that cannot be a part of it.
+	serverAfterPassword = regexp.MustCompile(`^([^/?#]*)@[\w.,:\[\]-]*(?:\.[a-zA-Z]+|:[0-9]+)[/?]`)
 )
+
+const host = `(?:\w+://)?(?:[^:/?#\s,]*@)?(?:\[[^\]]*\]|[^:@/?#\s,]+)(?::(?:[0-9]+|\$\{[^{}]*\}))?`
+
+// passwordIn returns the place of the password in user:password@host.
+func passwordIn(address string) (at, end int, found bool) {
+	at = len(scheme.FindString(address))
+	rest := address[at:]
+	m := passwordInURL.FindStringSubmatchIndex(rest)
+	dataSource := strings.Contains(rest, "@tcp(") || strings.Contains(rest, "@unix(") // of MySQL's driver, which takes any password
+	switch {
+	case m == nil, hosts.MatchString(rest) && !dataSource, strings.Contains(rest[:m[2]], "@tcp("):
+		return 0, 0, false
+	case at == 0 && strings.Contains(rest[:m[2]], "="): // like host=db:5432 user=ali@db
+		return 0, 0, false
+	}
+	if server := serverAfterPassword.FindStringSubmatchIndex(rest[m[2]:]); server != nil && at > 0 {
+		m[3] = m[2] + server[3]
+	}
+	return at + m[2], at + m[3], m[3] > m[2]
+}
+
+// secretsIn returns the start and the end of each secret in a text with one address per line.
+func secretsIn(text string) (places [][2]int) {
+	offset := 0
+	for address := range strings.SplitSeq(text, "\n") {
+		at, end, found := passwordIn(address)
+		if found {
+			places = append(places, [2]int{offset + at, offset + end})
+		}
+		for _, m := range secretField.FindAllStringSubmatchIndex(address[end:], -1) {
+			if !plainField.MatchString(address[end:][m[0]:m[1]]) {
+				places = append(places, [2]int{offset + end + m[2], offset + end + m[3]})
+			}
+		}
+		offset += len(address) + 1
+	}
+	return places
+}
 
 // secretName replaces a password that was given in plain text.
 const secretName = "CAPSTAN_SECRET"
@@ -76,8 +124,8 @@ func (e Endpoint) replace(note func(name, secret string)) string {
 	}
 	var b strings.Builder
 	from := 0
-	for _, m := range secretInEndpoint.FindAllStringSubmatchIndex(e.given, -1) {
-		at, end := max(m[2], m[4]), max(m[3], m[5])
+	for _, place := range secretsIn(e.given) {
+		at, end := place[0], place[1]
 		secret := e.given[at:end]
 		if nameInEndpoint.FindString(secret) == secret {
 			continue

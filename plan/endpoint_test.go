@@ -25,6 +25,12 @@ func TestEndpoint(t *testing.T) {
 		{"projects/p/instances/i", "projects/p/instances/i", "projects/p/instances/i"},
 		{"https://db.example:8000/x?keyspace=a", "https://db.example:8000/x?keyspace=a", "https://db.example:8000/x?keyspace=a"},
 		{"http://ali:open/p@ss?@db:1", "http://ali:${CAPSTAN_SECRET}@db:1", "http://ali:open/p@ss?@db:1"},
+		{"pg://ali@corp:sesame@db", "pg://ali@corp:${CAPSTAN_SECRET}@db", "pg://ali@corp:sesame@db"},
+		{"http://ali:sesame@db:80/a@b", "http://ali:${CAPSTAN_SECRET}@db:80/a@b", "http://ali:sesame@db:80/a@b"},
+		{"http://ali:1234@db", "http://ali:${CAPSTAN_SECRET}@db", "http://ali:1234@db"},
+		{"ali:12/34@tcp(db)/x", "ali:${CAPSTAN_SECRET}@tcp(db)/x", "ali:12/34@tcp(db)/x"},
+		{"pg://ali@db:1/x?password=a@b", "pg://ali@db:1/x?password=${CAPSTAN_SECRET}", "pg://ali@db:1/x?password=a@b"},
+		{"nats://a:one@h1:1,b:two@h2:1", "nats://a:${CAPSTAN_SECRET}@h2:1", "nats://a:one@h1:1,b:two@h2:1"},
 		{"redis://:sesame@db", "redis://:${CAPSTAN_SECRET}@db", "redis://:sesame@db"},
 		{"ali:sesame@tcp(db:3306)/x", "ali:${CAPSTAN_SECRET}@tcp(db:3306)/x", "ali:sesame@tcp(db:3306)/x"},
 		{"host=db password='open sesame' user=ali", "host=db password=${CAPSTAN_SECRET} user=ali", "host=db password='open sesame' user=ali"},
@@ -53,6 +59,20 @@ func TestEndpoint(t *testing.T) {
 	}
 	if got := plan.NewEndpoint("http://a:xy@db").Mask("proxy http://a:xy@db"); got != "proxy http://a:${CAPSTAN_SECRET}@db" {
 		t.Error(got)
+	}
+}
+
+func TestEndpointWithoutPasswordStaysAsItIs(t *testing.T) {
+	for _, address := range []string{
+		"postgres://ali@db:5432/x", "postgres://ali@corp@db/x", "postgres://ali%40corp@db", "jdbc:postgresql://ali@db/x", "redis://ali:@db",
+		"redis://ali:@db:1/a@b", "http://db:8080/users/@me", "http://db:8080?mail=a@b.c", "db:8080/a@b", "http://[::1]:80/a@b",
+		"mongodb://ali@h1:1,h2:2/?appName=a@b", "nats://ali@h1:1,ali@h2:2", "ali@tcp(db:3306)/x?allowEmptyPassword=true",
+		"ali@tcp(db:3306)/x?loc=a@b", "host=::1 user=ali@corp", "postgres://db/x?sslkey=client.key", "http://db/?partition_key=id",
+		"unix:///run/user@1000/db.sock", "nats://h1:1,nats://ali@h2:2",
+	} {
+		if e := plan.NewEndpoint(address); e.String() != address || e.Secret() {
+			t.Errorf("%s is shown as %s, want it as it is", address, e)
+		}
 	}
 }
 
