@@ -1,4 +1,4 @@
-// Package words writes processes and times in the same way for all witnesses and reports.
+// Package words writes names, processes and times in the same way for all witnesses and reports.
 package words
 
 import (
@@ -10,13 +10,13 @@ import (
 func Process(number int, node string) string { return on(fmt.Sprintf("process %d", number), node) }
 
 // Client is like Process, for a process that has a name.
-func Client(name, node string) string { return on("client "+name, node) }
+func Client(name, node string) string { return on("client "+Name(name), node) }
 
 func on(who, node string) string {
 	if node == "" {
 		return who
 	}
-	return who + " on " + node
+	return who + " on " + Name(node)
 }
 
 // Time returns a text like "2.000 s".
