@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/internal/suggest"
+	"github.com/capstan-dev/capstan/internal/yamlfile"
 	"github.com/capstan-dev/capstan/plan/yamlnode"
 	"gopkg.in/yaml.v3"
 )
@@ -94,7 +95,7 @@ func SplitTarget(name string) (target, topology string) {
 
 // IsPlan returns true if a file describes a plan, and not a system.
 func IsPlan(path string) bool {
-	text, err := os.ReadFile(path)
+	text, err := yamlfile.Read(path)
 	if err != nil {
 		return false
 	}
@@ -105,7 +106,7 @@ func IsPlan(path string) bool {
 // readFile reads a plan file. The parameter `others` lists the files that
 // extend this file. The first file in the list is the file that the user named.
 func readFile(path string, base Plan, others []string) (Plan, error) {
-	b, err := os.ReadFile(path)
+	b, err := yamlfile.Read(path)
 	if err != nil {
 		return base, fmt.Errorf("read plan: %w", err)
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"unicode"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/capstan-dev/capstan/harness/catalog"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/yamlfile"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -193,7 +193,7 @@ func splitErrors(file string, err error) []*plan.Error {
 
 // excerpt returns the line of a mistake, with a mark below its column.
 func excerpt(m *plan.Error) string {
-	text, err := os.ReadFile(m.File)
+	text, err := yamlfile.Read(m.File)
 	lines := strings.Split(string(text), "\n")
 	if err != nil || m.Line < 1 || m.Line > len(lines) {
 		return ""

@@ -39,6 +39,7 @@ var layers = [][]string{
 	{"checker/internal/txn/infer"},
 	{"checker/internal/txn/predicate"},
 	{"checker/internal/txn/explain"},
+	{"internal/yamlfile"},
 	{"plan/yamlnode"},
 	{"checker", "workloads/gen", "cluster", "plan"},
 	{"checker/early", "checker/strength", "checker/lostwrites", "internal/transcript"},
@@ -89,7 +90,7 @@ var fences = map[string]struct{ folder, why string }{
 	"cloud.google.com/go/spanner":              {"targets/spanner", "a driver belongs to its target"},
 	"github.com/anishathalye/porcupine":        {"checker/internal/linear linearize/porcupine", "it only gives second opinions, and draws for its own users"},
 	"github.com/chromedp/chromedp":             {"internal/testbrowser", "one package opens the browser for tests"},
-	"gopkg.in/yaml.v3":                         {"plan", "the YAML library must be replaceable in one folder"},
+	"gopkg.in/yaml.v3":                         {"plan internal/yamlfile", "the YAML library must be replaceable in one folder"},
 }
 
 type pkg struct {

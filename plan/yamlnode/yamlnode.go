@@ -17,6 +17,8 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/capstan-dev/capstan/internal/suggest"
+	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/yamlfile"
 )
 
 // Error is a mistake in a file. Line and Col count from 1. 0 means that the
@@ -30,12 +32,12 @@ type Error struct {
 
 // Error returns FILE:LINE:COL: FIELD: MESSAGE.
 func (e *Error) Error() string {
-	s := e.File + ": "
+	s := words.Name(e.File) + ": "
 	if e.Line > 0 {
-		s = fmt.Sprintf("%s:%d:%d: ", e.File, e.Line, e.Col)
+		s = fmt.Sprintf("%s:%d:%d: ", words.Name(e.File), e.Line, e.Col)
 	}
 	if e.Field != "" {
-		s += e.Field + ": "
+		s += words.Name(e.Field) + ": "
 	}
 	return s + e.Msg
 }
@@ -54,8 +56,12 @@ type Field struct {
 }
 
 // ReadFile returns the content of a file with one YAML document. If the file is
-// empty, the Node of the result is nil.
+// empty, the Node of the result is nil. ReadFile refuses more than 2 MiB, and more
+// than 100,000 values, including those that aliases repeat.
 func ReadFile(file string, text []byte) (Field, error) {
+	if err := yamlfile.CheckSize(text); err != nil {
+		return Field{}, &Error{File: file, Msg: err.Error()}
+	}
 	if err := checkText(file, text); err != nil {
 		return Field{}, err
 	}
@@ -72,6 +78,9 @@ func ReadFile(file string, text []byte) (Field, error) {
 	}
 	if len(doc.Content) == 0 {
 		return Field{}, nil
+	}
+	if at, err := new(yamlfile.Budget).Spend(&doc); err != nil {
+		return Field{}, &Error{File: file, Line: at.Line, Col: at.Column, Msg: err.Error()}
 	}
 	return Field{Node: ResolveAlias(doc.Content[0])}, nil
 }
@@ -140,11 +149,13 @@ type Entry struct{ Key, Value *yaml.Node }
 // Entries returns the fields of a mapping, and the names that the mapping
 // repeats. The field `<<` adds the fields of other mappings, except those that
 // the mapping has itself.
-func Entries(n *yaml.Node) (all []Entry, repeated []*yaml.Node) { return entries(n, nil) }
+func Entries(n *yaml.Node) (all []Entry, repeated []*yaml.Node) {
+	return entries(n, map[*yaml.Node]bool{})
+}
 
-// entries is like Entries. The list `outer` has the mappings into which n is
-// merged, because a mapping can contain itself.
-func entries(n *yaml.Node, outer []*yaml.Node) (all []Entry, repeated []*yaml.Node) {
+// entries skips the mappings in `done`, because a mapping that is merged again adds nothing.
+func entries(n *yaml.Node, done map[*yaml.Node]bool) (all []Entry, repeated []*yaml.Node) {
+	done[n] = true
 	seen := map[string]bool{}
 	var merged []*yaml.Node
 	for i := 0; i+1 < len(n.Content); i += 2 {
@@ -161,10 +172,10 @@ func entries(n *yaml.Node, outer []*yaml.Node) (all []Entry, repeated []*yaml.No
 		all = append(all, Entry{key, value})
 	}
 	for _, m := range merged {
-		if slices.Contains(outer, m) || m == n {
+		if done[m] {
 			continue
 		}
-		more, _ := entries(m, append(slices.Clone(outer), n))
+		more, _ := entries(m, done)
 		for _, e := range more {
 			if !seen[e.Key.Value] {
 				seen[e.Key.Value] = true

@@ -2,8 +2,9 @@ package own
 
 import (
 	"embed"
-	"os"
 	"strings"
+
+	"github.com/capstan-dev/capstan/internal/yamlfile"
 )
 
 //go:embed library/*.yaml
@@ -15,6 +16,6 @@ func readText(path string) (text []byte, name string, err error) {
 		text, err = library.ReadFile("library/" + name + ".yaml")
 		return text, name, err
 	}
-	text, err = os.ReadFile(path)
+	text, err = yamlfile.Read(path)
 	return text, path, err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"github.com/capstan-dev/capstan/internal/suggest"
+	"github.com/capstan-dev/capstan/internal/yamlfile"
 	"github.com/capstan-dev/capstan/plan/yamlnode"
 )
 
@@ -65,6 +66,9 @@ func (r *reader) readProject(compose yamlnode.Field, services *yamlnode.Field) *
 func loadProject(files []string) (*project, error) {
 	if len(files) == 0 {
 		return nil, errors.New("want the path of a Compose file")
+	}
+	if err := yamlfile.CheckCompose(withOverride(files)...); err != nil {
+		return nil, err
 	}
 	o, err := cli.NewProjectOptions(withOverride(files), cli.WithOsEnv, cli.WithEnvFiles(), cli.WithDotEnv, cli.WithDefaultProfiles())
 	if err != nil {
