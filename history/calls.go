@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"time"
+
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // Call is one operation, with its argument and its result decoded.
@@ -58,7 +60,7 @@ func decodeCall[In, Out any](p Pair, keyed bool) (Call[In, Out], error) {
 	if e := p.Invoke; e != nil {
 		c.Invoke = e.Index
 		if err := decodeValue(valueWithoutKey(e, c.Key), &c.In); err != nil {
-			return c, fmt.Errorf("decode value of event %d (%s %s): %w", e.Index, e.Kind, e.F, err)
+			return c, fmt.Errorf("decode value of event %d (%s %s): %w", e.Index, e.Kind, words.Name(e.F), err)
 		}
 	}
 	if e := p.Complete; e != nil {
@@ -71,7 +73,7 @@ func decodeCall[In, Out any](p Pair, keyed bool) (Call[In, Out], error) {
 		}
 		if e.Kind == OK {
 			if err := decodeValue(valueWithoutKey(e, c.Key), &c.Out); err != nil {
-				return c, fmt.Errorf("decode value of event %d (%s %s): %w", e.Index, e.Kind, e.F, err)
+				return c, fmt.Errorf("decode value of event %d (%s %s): %w", e.Index, e.Kind, words.Name(e.F), err)
 			}
 		}
 	}

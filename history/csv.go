@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/csv"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // header says where the header of a CSV file is, and what separates its cells.
@@ -67,8 +68,8 @@ func newTableReader(r io.Reader, separator rune) *csv.Reader {
 }
 
 // readTable reads a CSV file. Each row is decoded like a JSON object with the names
-// of the header.
-func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields) error {
+// of the header. If readTable adds to texts, it returns errReadAgain.
+func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields, texts *tableTexts) error {
 	buffered := bufio.NewReaderSize(r, bufferSize)
 	start, _ := buffered.Peek(bufferSize) // an error comes again when the rows are read
 	if bytes.IndexByte(start, '\r') >= 0 && bytes.IndexByte(start, '\n') < 0 {
@@ -79,11 +80,14 @@ func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields) error {
 	if _, err := buffered.Discard(header.offset); err != nil {
 		return fmt.Errorf("read history: %w", err)
 	}
-	in := newTableReader(buffered, header.separator)
+	in := newTableReader(&boundedRows{r: buffered, separator: byte(header.separator), line: header.line + 1}, header.separator)
 	in.ReuseRecord = true
 	d := s.decoder(ignore)
 	var names []string
-	var columns []*column
+	rows := rowReader{
+		keys:   cellReader{texts: &texts.keys, separator: header.separator},
+		values: cellReader{texts: &texts.values, separator: header.separator},
+	}
 	var points decimalPoints
 	shortened := shortenedNumbers{names: s.names}
 	for {
@@ -94,7 +98,7 @@ func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields) error {
 		if wrong, ok := errors.AsType[*csv.ParseError](err); ok {
 			return &ParseError{Line: header.line + wrong.Line, Col: wrong.Column, Msg: "not CSV: " + wrong.Err.Error()}
 		} else if err != nil {
-			return fmt.Errorf("read history: %w", err)
+			return readError(err)
 		}
 		line, _ := in.FieldPos(0)
 		line, s.read = line+header.line, in.InputOffset()
@@ -105,9 +109,7 @@ func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields) error {
 		}
 		if names == nil {
 			names = slices.Clone(cells)
-			for _, name := range names {
-				columns = append(columns, d.columnNamed(bytes.ToValidUTF8([]byte(name), []byte("\uFFFD"))))
-			}
+			s.addColumns(&rows, d, names)
 			continue
 		}
 		if empty { // spreadsheets add such rows
@@ -127,12 +129,15 @@ func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields) error {
 		if header.separator != ',' {
 			points.read(line, names, cells)
 		}
-		d.splitRow(columns, cells)
+		rows.split(d, cells)
 		if name, err := d.decodeMembers(false); err != nil {
 			if err := points.check(); err != nil { // probably the reason
 				return err
 			}
-			return &ParseError{Line: line, Msg: name + ": " + err.Error()}
+			return &ParseError{Line: line, Msg: words.Name(name) + ": " + err.Error()}
+		}
+		if err := cmp.Or(rows.keys.checkRow(&d.record), rows.values.checkRow(&d.record)); err != nil {
+			return err
 		}
 		d.record.Line = int32(line)
 		if err := s.add(&d.record); err != nil {
@@ -169,18 +174,68 @@ func (r returnsAsNewlines) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// splitRow converts the cells of a row to members. Empty cells are left out.
-func (d *decoder) splitRow(columns []*column, cells []string) {
-	d.begin()
-	for i, cell := range cells {
-		if cell == "" {
-			continue
+// maxCells is the number of cells that a row may have. The CSV reader needs 40 bytes for each.
+const maxCells = bufferSize
+
+// boundedRows passes a table on until a row is too long or has too many cells.
+type boundedRows struct {
+	r         io.Reader
+	separator byte
+	line      int // where the current row begins
+	quoted    bool
+
+	size, cells, breaks int // of the current row
+}
+
+func (t *boundedRows) Read(b []byte) (int, error) {
+	switch {
+	case t.size > MaxLine:
+		return 0, &ParseError{Line: t.line, Col: 1, Msg: tooLong + "; perhaps a quote is missing"}
+	case t.cells > maxCells:
+		return 0, &ParseError{Line: t.line, Col: 1, Msg: fmt.Sprintf("the row has more than %d cells, want one event or call in each row", maxCells)}
+	}
+	n, err := t.r.Read(b[:min(len(b), bufferSize, MaxLine+1-t.size)])
+	for rest, quote := b[:n], true; quote; {
+		var part []byte
+		part, rest, quote = bytes.Cut(rest, []byte(`"`))
+		t.count(part)
+		if quote {
+			t.size, t.quoted = t.size+1, !t.quoted
 		}
-		start := len(d.compact)
-		d.compact = appendCell(d.compact, cell)
-		v := d.compact[start:]
-		odd := v[0] == '[' || v[0] == '{' || v[0] == '"' && (cell[0] == '"' || bytes.IndexByte(v, '\\') >= 0)
-		d.addMember(columns[i], v, naturalOf(v), odd)
+	}
+	return n, err
+}
+
+// count takes note of a text without quotes.
+func (t *boundedRows) count(part []byte) {
+	breaks := bytes.Count(part, []byte("\n"))
+	t.breaks += breaks
+	if !t.quoted {
+		if breaks > 0 {
+			part = part[bytes.LastIndexByte(part, '\n')+1:]
+			t.line, t.size, t.cells, t.breaks = t.line+t.breaks, 0, 0, 0
+		}
+		t.cells += bytes.Count(part, []byte{t.separator})
+	}
+	t.size += len(part)
+}
+
+// unnamed matches the name that pandas gives to a column without one, like the index of a
+// table that it has saved before.
+var unnamed = regexp.MustCompile(`^Unnamed: [0-9.]+$`)
+
+// addColumns tells a rowReader what the names of the header mean.
+func (s *historyBuilder) addColumns(rows *rowReader, d *decoder, names []string) {
+	for _, name := range names {
+		if unnamed.MatchString(name) && !d.ignore.has(name) {
+			name = ""
+		}
+		field := ""
+		if s.first == nil {
+			field = s.names.find(name)
+		}
+		rows.columns = append(rows.columns, d.columnNamed(bytes.ToValidUTF8([]byte(name), []byte("\uFFFD"))))
+		rows.fields = append(rows.fields, field)
 	}
 }
 
@@ -234,21 +289,4 @@ func (p *decimalPoints) check() error {
 		}
 	}
 	return nil
-}
-
-// appendCell appends a cell as JSON. Numbers like 1.10 or 1e5 may be versions or
-// identifiers, so they are read as texts.
-func appendCell(b []byte, cell string) []byte {
-	start := len(b)
-	b = append(b, cell...)
-	digits := bytes.TrimPrefix(b[start:], []byte("-"))
-	switch {
-	case cell == "0", cell == "null", cell == "true", cell == "false":
-		return b
-	case len(digits) > 0 && digits[0] != '0' && skipDigits(digits, 0) == len(digits):
-		return b
-	case strings.IndexByte(`[{"`, cell[0]) >= 0 && !strings.Contains(cell, "\n") && json.Valid(b[start:]):
-		return appendCompact(b[:start], []byte(cell))
-	}
-	return appendString(b[:start], cell)
 }

@@ -3,15 +3,12 @@ package history
 import (
 	"bufio"
 	"bytes"
-	"compress/gzip"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 )
 
 // File is a history file that is open for reading. If the file is packed with
@@ -33,16 +30,21 @@ type File struct {
 	file   *os.File
 	size   int64
 	memory int64 // for the history; 0 means all that is available
+	texts  tableTexts
 }
 
 // Stdin is the path that stands for standard input.
 const Stdin = "-"
 
 // OpenFile opens a history file, or the history file of a run directory.
-// Content that can be read only once is copied to a temporary file first.
-func OpenFile(path string) (*File, error) {
+// Content that is packed, or can be read only once, is copied to a temporary file first.
+// OpenFile refuses a gzip that unpacks to more than 512 MiB and 100 times its size.
+func OpenFile(path string) (*File, error) { return OpenFileContext(context.Background(), path) }
+
+// OpenFileContext is like OpenFile, but gives up unpacking and copying when ctx ends.
+func OpenFileContext(ctx context.Context, path string) (*File, error) {
 	if path == Stdin {
-		return prepare("standard input", os.Stdin)
+		return prepare(ctx, "standard input", os.Stdin)
 	}
 	path, err := historyFile(path)
 	if err != nil {
@@ -52,46 +54,7 @@ func OpenFile(path string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open history: %w", err)
 	}
-	return prepare(path, f)
-}
-
-// prepare returns a file that can be read several times, and from any position.
-func prepare(name string, f *os.File) (*File, error) {
-	in := bufio.NewReader(f)
-	start, err := in.Peek(3)
-	if err != nil && err != io.EOF {
-		f.Close()
-		return nil, fmt.Errorf("read %s: %w", name, err)
-	}
-	packed, marked := bytes.HasPrefix(start, []byte{0x1f, 0x8b}), false
-	for _, mark := range []string{byteOrderMark, "\xff\xfe", "\xfe\xff"} { // the byte order marks of UTF-8 and UTF-16
-		marked = marked || bytes.HasPrefix(start, []byte(mark))
-	}
-	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && !packed && !marked {
-		return &File{Name: name, file: f, size: info.Size()}, nil
-	}
-	defer f.Close()
-	var content io.Reader = in
-	if packed {
-		if content, err = gzip.NewReader(in); err != nil {
-			return nil, fmt.Errorf("unpack %s: %w", name, err)
-		}
-	}
-	copied, err := os.CreateTemp("", "capstan-history-")
-	if err != nil {
-		return nil, fmt.Errorf("copy %s: %w", name, err)
-	}
-	if err := os.Remove(copied.Name()); err != nil { // the content can still be read until the file is closed
-		return nil, errors.Join(fmt.Errorf("copy %s: %w", name, err), copied.Close())
-	}
-	size, err := io.Copy(copied, transform.NewReader(content, unicode.BOMOverride(transform.Nop)))
-	out := &File{Name: name, file: copied, size: size}
-	if err != nil && !packed {
-		return nil, errors.Join(fmt.Errorf("copy %s: %w", name, err), copied.Close())
-	} else if err != nil {
-		out.Cut = fmt.Errorf("unpack %s: %w", name, err)
-	}
-	return out, nil
+	return prepare(ctx, path, f)
 }
 
 // Close closes the file.
@@ -126,7 +89,12 @@ func (f *File) Read(ignore ...string) (*History, Format, error) {
 	}
 	b := f.newBuilder(format, ignore)
 	fields := ignoreFields(ignore)
-	h, err := b.build(f.readEvents(b, format, fields))
+	err = f.readEvents(b, format, fields)
+	for errors.Is(err, errReadAgain) {
+		b = f.newBuilder(format, ignore)
+		err = f.readEvents(b, format, fields)
+	}
+	h, err := b.build(err)
 	f.Unused = fields.unused()
 	return h, format, InFile(f.Name, err)
 }
@@ -157,12 +125,12 @@ func (f *File) format() (Format, error) {
 
 // readEvents passes the events of the file to a builder.
 func (f *File) readEvents(b *historyBuilder, format Format, ignore ignoredFields) error {
-	in := f.readContent()
+	in := b.watch(f.readContent())
 	switch format {
 	case EDN:
 		return b.readEDN(in, ignore)
 	case CSV:
-		return b.readTable(in, ignore)
+		return b.readTable(in, ignore, &f.texts)
 	case stepLines:
 		return b.readSteps(in)
 	case JSONArray, jsonValues:

@@ -2,6 +2,7 @@ package history
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 )
@@ -82,7 +83,9 @@ func (in *input) ended(cut string) error {
 	line, col := in.placeOf(len(in.rest))
 	switch {
 	case len(in.rest) > MaxLine:
-		return in.locate(&ParseError{Col: 1, Msg: fmt.Sprintf("the record is longer than %d MiB, want one event or call in each record", MaxLine>>20)})
+		return in.locate(&ParseError{Col: 1, Msg: tooLong})
+	case errors.As(in.err, new(*ParseError)):
+		return in.err
 	case in.err != io.EOF:
 		return fmt.Errorf("read history, line %d: %w", line, in.err)
 	case cut != "":
@@ -92,4 +95,12 @@ func (in *input) ended(cut string) error {
 		return &ParseError{Line: line, Col: col, Msg: cut, Truncated: true}
 	}
 	return nil
+}
+
+// readError describes an error of a reader. A ParseError is complete already.
+func readError(err error) error {
+	if errors.As(err, new(*ParseError)) {
+		return err
+	}
+	return fmt.Errorf("read history: %w", err)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/maphash"
+	"io"
 	"math"
 	"slices"
 
@@ -42,14 +43,14 @@ func (p *progress) share() float64 {
 // `events` events, whose values have `values` bytes.
 func (p *progress) checkLimits(events int, values int64, line int32) error {
 	need := float64(events)*eventBytes + float64(values)
-	if p.memory == 0 && need > 4<<20 {
-		p.memory = memory.Available()
-	}
 	// The first records may be shorter than the others, so the estimate must be far off
 	// the limit. Otherwise reading goes on until the limit is reached.
 	whole := need
 	if share := p.share(); share > 0 {
 		whole = need / share
+	}
+	if p.memory == 0 && whole > 4<<20 {
+		p.memory = memory.Available()
 	}
 	switch limit := float64(p.memory); {
 	case events >= maxEvents-checkEvery:
@@ -58,6 +59,36 @@ func (p *progress) checkLimits(events int, values int64, line int32) error {
 		return &ParseError{Line: int(line), Unclear: true, Msg: fmt.Sprintf("the history is too large: it needs about %.0f MiB of memory or more, but only %d MiB are available; use a machine with more memory, or split the history by key", whole/(1<<20), p.memory>>20)}
 	}
 	return nil
+}
+
+// watch returns a reader that checks the limits whenever the parser wants more. A few
+// records can fill the memory if they have large values, keys or errors.
+func (s *historyBuilder) watch(r io.Reader) io.Reader { return &watchedReader{r: r, builder: s} }
+
+type watchedReader struct {
+	r       io.Reader
+	builder *historyBuilder
+	counted int   // events
+	texts   int64 // the bytes of their errors and keys
+	keys    int
+}
+
+func (w *watchedReader) Read(b []byte) (int, error) {
+	s := w.builder
+	for ; w.counted < len(s.events); w.counted++ {
+		if e := &s.events[w.counted]; len(e.Err)+len(e.Node)+len(e.F) > maxInterned {
+			w.texts += int64(len(e.Err) + len(e.Node) + len(e.F))
+		}
+	}
+	for ; w.keys < len(s.keyTexts); w.keys++ {
+		w.texts += 2 * int64(len(s.keyTexts[w.keys])) // each key is also copied into a value
+	}
+	if n := len(s.events); n > 0 {
+		if err := s.checkLimits(n, s.values.size+w.texts, s.events[n-1].Line); err != nil {
+			return 0, err
+		}
+	}
+	return w.r.Read(b)
 }
 
 // makeRoom checks the limits before a record is added. If the list of events is full, it

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // Pair is one call of a client. Pair points to the invocation and the
@@ -52,9 +54,10 @@ type MalformedError struct {
 func (e *MalformedError) Error() string {
 	at := "malformed history"
 	if e.Event.Line > 0 {
-		at = fmt.Sprintf("%s:%d", cmp.Or(e.File, "history"), e.Event.Line)
+		at = fmt.Sprintf("%s:%d", words.Name(cmp.Or(e.File, "history")), e.Event.Line)
 	}
-	return fmt.Sprintf("%s: event %d (process %d, %s %s): %s", at, e.Event.Index, e.Event.Process, e.Event.Kind, e.Event.F, e.Msg)
+	what := fmt.Sprintf("process %d, %s %s", e.Event.Process, e.Event.Kind, words.Name(e.Event.F))
+	return fmt.Sprintf("%s: event %d (%s): %s", at, e.Event.Index, what, words.Line(e.Msg))
 }
 
 func (e *Event) malformed(format string, args ...any) error {
@@ -178,7 +181,7 @@ func (h *History) pairUp(use func(call, at int, p Pair) error) error {
 		case p.Invoke == nil:
 			return e.malformed("the process has no call in flight that this could complete")
 		case p.Invoke.F != e.F:
-			return e.malformed("completes %s, which was invoked at event %d", p.Invoke.F, p.Invoke.Index)
+			return e.malformed("completes %s, which was invoked at event %d", words.Name(p.Invoke.F), p.Invoke.Index)
 		default:
 			current.invoke = nil
 		}

@@ -3,6 +3,7 @@ package history
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -30,10 +31,20 @@ type textTxn struct {
 // transaction have the same number. The number -1 marks a step that was aborted. All
 // registers begin with 0, unless a transaction writes 0.
 func (s *historyBuilder) readSteps(r io.Reader) error {
+	if s.first != nil { // the steps have no names of fields
+		return nil
+	}
 	var all []*textTxn
 	byID, zero := map[[2]string]*textTxn{}, map[string]bool{}
 	in := bufio.NewScanner(r)
-	for line := int32(1); in.Scan(); line++ {
+	line := int32(1)
+	for ; in.Scan(); line++ {
+		if line%checkEvery == 0 { // until the end of the file, all is in memory twice
+			if err := s.checkLimits(int(line)+2*len(all), 0, line); err != nil {
+				return err
+			}
+		}
+		s.read += int64(len(in.Bytes())) + 1
 		text := strings.TrimSpace(in.Text())
 		if text == "" {
 			continue
@@ -51,8 +62,10 @@ func (s *historyBuilder) readSteps(r io.Reader) error {
 		}
 		t.steps = append(t.steps, [3]string{op, key, value})
 	}
-	if err := in.Err(); err != nil {
-		return fmt.Errorf("read history: %w", err)
+	if err := in.Err(); errors.Is(err, bufio.ErrTooLong) {
+		return &ParseError{Line: int(line), Col: 1, Msg: "the line is longer than 64 KiB, want one step in each line, like w(1,2,0,3)"}
+	} else if err != nil {
+		return readError(err)
 	}
 	d := s.decoder(nil)
 	for _, t := range all {

@@ -1,15 +1,20 @@
 package history
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
+
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // MaxLine is the length of the longest line that Read accepts.
 const MaxLine = 64 << 20
+
+const tooLong = "the record is longer than 64 MiB, want one event or call in each record"
 
 // ErrTruncated matches a ParseError if the file ends in the middle of an event,
 // as it does after a crash. The events before this one are valid.
@@ -29,17 +34,14 @@ type ParseError struct {
 
 // Error returns FILE:LINE:COL: MESSAGE.
 func (e *ParseError) Error() string {
-	file := e.File
-	if file == "" {
-		file = "history"
-	}
+	file, msg := words.Name(cmp.Or(e.File, "history")), words.Line(e.Msg)
 	switch {
 	case e.Line == 0:
-		return file + ": " + e.Msg
+		return file + ": " + msg
 	case e.Col == 0:
-		return fmt.Sprintf("%s:%d: %s", file, e.Line, e.Msg)
+		return fmt.Sprintf("%s:%d: %s", file, e.Line, msg)
 	}
-	return fmt.Sprintf("%s:%d:%d: %s", file, e.Line, e.Col, e.Msg)
+	return fmt.Sprintf("%s:%d:%d: %s", file, e.Line, e.Col, msg)
 }
 
 // Is makes errors.Is(err, ErrTruncated) work.
@@ -53,7 +55,7 @@ func ReadFile(path string) (*History, error) {
 	}
 	defer f.Close()
 	b := historyBuilder{progress: progress{size: sizeOf(f)}}
-	h, err := b.build(b.readLines(f, nil))
+	h, err := b.build(b.readLines(b.watch(f), nil))
 	return h, InFile(path, err)
 }
 
@@ -83,7 +85,7 @@ func InFile(path string, err error) error {
 // as Canonical does.
 func Read(r io.Reader, ignore ...string) (*History, error) {
 	s := new(historyBuilder)
-	return s.build(s.readLines(r, ignoreFields(ignore)))
+	return s.build(s.readLines(s.watch(r), ignoreFields(ignore)))
 }
 
 // ignoredFields has the names of the fields that are treated as missing. The

@@ -11,12 +11,16 @@ import (
 )
 
 // Available returns the bytes that the machine has free, or the limit of the process's
-// container if that is less. The heap that the process already has counts as
+// container or of ulimit if that is less. The heap that the process already has counts as
 // free. The result is 0 if the system does not tell.
 func Available() int64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return available(os.DirFS("/"), int64(m.HeapSys-m.HeapReleased))
+	free := available(os.DirFS("/"), int64(m.HeapSys-m.HeapReleased))
+	if room := UnderRlimit(); room > 0 {
+		return min(free, room)
+	}
+	return free
 }
 
 func available(root fs.FS, held int64) int64 {

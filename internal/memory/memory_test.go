@@ -26,3 +26,18 @@ func TestAvailable(t *testing.T) {
 		}
 	}
 }
+
+func TestUnderRlimit(t *testing.T) {
+	const status = "VmSize:\t 1000000 kB\nVmData:\t 100000 kB\n"
+	for limits, want := range map[string]int64{
+		"Max data size unlimited unlimited bytes\nMax address space unlimited unlimited bytes\n":  0,
+		"Max data size unlimited unlimited bytes\nMax address space 1324000000 unlimited bytes\n": 200_000_002,
+		"Max data size 252400000 unlimited bytes\nMax address space 1324000000 unlimited bytes\n": 100_000_002,
+		"Max data size 1000 1000 bytes\n": leastHeap,
+	} {
+		root := fstest.MapFS{"proc/self/status": {Data: []byte(status)}, "proc/self/limits": {Data: []byte(limits)}}
+		if got := underRlimit(root, 3); got != want {
+			t.Errorf("%s: got %d, want %d", limits, got, want)
+		}
+	}
+}
