@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/words"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 )
@@ -98,7 +99,7 @@ func (a *app) publishStep(all []runSummary, table string) error {
 	if err != nil {
 		return fmt.Errorf("write the summary of the step: %w", err)
 	}
-	text := a.mask(summary(all, bad, table))
+	text := words.Text(a.mask(summary(all, bad, table)))
 	if _, err := f.WriteString(cutText(text, maxSummary-int(info.Size()))); err != nil {
 		return fmt.Errorf("write the summary of the step: %w", err)
 	}
@@ -167,7 +168,8 @@ func (a *app) annotate(at *plan.Error, title, text string) {
 	if at != nil {
 		place = fmt.Sprintf("file=%s,line=%d,col=%d,", property.Replace(at.File), max(at.Line, 1), max(at.Col, 1))
 	}
-	fmt.Fprintf(a.err, "::error %stitle=%s::%s\n", place, property.Replace(title), message.Replace(text))
+	rest := fmt.Sprintf("%stitle=%s::%s", place, property.Replace(title), message.Replace(text))
+	fmt.Fprintf(a.err.verbatim(), "::error %s\n", harmless(rest, true))
 }
 
 // annotateMistakes shows the first mistakes of plan files beside their lines.

@@ -189,7 +189,7 @@ func (a *app) exportImages(ctx context.Context, e *docker.Engine, all []neededIm
 	slices.Sort(refs)
 	refs = slices.Compact(refs)
 	if file == "" {
-		return e.ExportImages(ctx, refs, a.out)
+		return e.ExportImages(ctx, refs, a.data)
 	}
 	out, err := output.Create(file, output.Images)
 	if err != nil {

@@ -101,6 +101,7 @@ func main() {
 	// The library that reads Compose files prints warnings about them, which
 	// Docker Compose prints as well.
 	logrus.SetLevel(logrus.ErrorLevel)
+	fitUnderRlimit()
 	os.Exit(execute(hideSecrets(os.Args[1:]), os.Stdout, os.Stderr))
 }
 
@@ -121,8 +122,10 @@ func helper(args []string) func() error {
 // app contains the data that all commands share: the outputs, and the contexts
 // that end at a signal.
 type app struct {
-	out  io.Writer
-	err  *screen
+	out io.Writer
+	err *screen
+	// data is stdout for what is no text of capstan: an archive, or the output of a shell.
+	data io.Writer
 	args []string
 	// The function hide makes sure that the secrets of an endpoint never appear
 	// in `out` and `err`.
@@ -143,9 +146,13 @@ type app struct {
 
 func execute(args []string, out, errOut io.Writer) (code int) {
 	result, told := &maskingWriter{w: out}, &maskingWriter{w: errOut}
-	shown := newScreen(told, errOut)
-	out, errOut = stdoutWriter{result, shown, widthOf(out)}, shown
-	a := &app{out: out, err: shown, args: args, hide: func(e plan.Endpoint) {
+	shown := newScreen(told, errOut, args...)
+	text := newTextWriter(result, args)
+	defer shown.text.flush()
+	defer text.flush()
+	data := stdoutWriter{result, shown, nil}
+	out, errOut = stdoutWriter{text, shown, widthOf(out)}, shown
+	a := &app{out: out, data: data, err: shown, args: args, hide: func(e plan.Endpoint) {
 		result.hide(e)
 		told.hide(e)
 	}, mask: told.maskSecrets}

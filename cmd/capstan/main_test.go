@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	testscript.Main(inFolder{m}, map[string]func(){
-		"capstan": func() { os.Exit(execute(hideSecrets(os.Args[1:]), os.Stdout, os.Stderr)) },
+		"capstan": main,
 	})
 }
 

@@ -22,7 +22,8 @@ import (
 // progress, and are redrawn again and again. If stderr is not a terminal, these lines are printed
 // from time to time. All times are measured from the start of the command.
 type screen struct {
-	w     io.Writer
+	w     io.Writer // only for the screen's own control codes, and for what is harmless already
+	text  *textWriter
 	start time.Time
 	// width returns the number of columns of the terminal. width is nil if
 	// there is no terminal.
@@ -43,8 +44,8 @@ const (
 
 // newScreen returns a screen that writes to w. `to` is the file that receives
 // the output of w. If this file is a terminal, the screen has a width.
-func newScreen(w, to io.Writer) *screen {
-	return &screen{w: w, start: time.Now(), width: widthOf(to)}
+func newScreen(w, to io.Writer, args ...string) *screen {
+	return &screen{w: w, text: newTextWriter(w, args), start: time.Now(), width: widthOf(to)}
 }
 
 // widthOf returns a function that returns the number of columns of a terminal.
@@ -68,8 +69,11 @@ func (s *screen) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clearFooter()
-	return s.w.Write(b)
+	return s.text.Write(b)
 }
+
+// verbatim returns a writer to stderr that escapes nothing.
+func (s *screen) verbatim() io.Writer { return stdoutWriter{Writer: s.w, screen: s} }
 
 // stdoutWriter writes to stdout. If stdout and stderr are the same terminal,
 // stdoutWriter first removes the lines about the runs in progress.
@@ -103,7 +107,8 @@ func (s *screen) clock() string { return fmt.Sprintf("[%6.1fs]", time.Since(s.st
 // printLine prints a text that is not redrawn.
 func (s *screen) printLine(name, text string) {
 	s.clearFooter()
-	fmt.Fprintln(s.w, strings.Join(s.wrapLine(fmt.Sprintf("%s  %s%s", s.clock(), name, text)), "\n"))
+	line := fmt.Sprintf("%s  %s%s", s.clock(), name, strings.ReplaceAll(text, "\n", "\n"+strings.Repeat(" ", len(s.clock())+2)))
+	fmt.Fprintln(s.text, strings.Join(s.wrapLine(line), "\n"))
 }
 
 // wrapLine breaks a text that is wider than the terminal. The new lines begin
@@ -182,7 +187,7 @@ func (s *screen) draw() {
 			break
 		}
 		if status := p.status(); status != "" {
-			lines = append(lines, fmt.Sprintf("%s  %s%s", s.clock(), p.name, status))
+			lines = append(lines, fmt.Sprintf("%s  %s%s", s.clock(), words.Line(p.name), words.Line(status)))
 			own := s.wrapLine(lines[len(lines)-1])
 			if len(own) > maxOwn {
 				own = append(own[:maxOwn-1], own[maxOwn-1]+" …")
@@ -192,7 +197,7 @@ func (s *screen) draw() {
 	}
 	if s.width == nil {
 		for _, l := range lines {
-			fmt.Fprintln(s.w, l)
+			fmt.Fprintln(s.text, l)
 		}
 		return
 	}
@@ -205,7 +210,7 @@ func (s *screen) draw() {
 		}
 	}
 	// With a single write, the lines do not flicker.
-	fmt.Fprint(s.w, s.eraseFooter()+strings.Join(lines, "\n"))
+	fmt.Fprint(s.w, s.eraseFooter()+harmless(strings.Join(lines, "\n"), false))
 	s.footer = len(lines)
 }
 
@@ -299,7 +304,7 @@ func (p *progress) Found(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.found = text
-	p.printLine(p.name, fmt.Sprintf("first violation after %s: %s", words.PreciseTime(p.at, 1), text))
+	p.printLine(p.name, fmt.Sprintf("first violation after %s: %s", words.PreciseTime(p.at, 1), words.Line(text)))
 }
 
 // Event counts the events of clients, and prints the events of faults.
@@ -346,7 +351,7 @@ func (p *progress) noteFault(e history.Event) {
 	at := words.PreciseTime(e.Time, 1) + " of the run"
 	switch {
 	case e.Err != "":
-		p.printLine(p.name, fmt.Sprintf("%s at %s: %s", fault, at, e.Err))
+		p.printLine(p.name, fmt.Sprintf("%s at %s: %s", fault, at, words.Line(e.Err)))
 	case d.State == history.Masked:
 		p.printLine(p.name, fmt.Sprintf("%s is masked at %s: %s", fault, at, d.Proof))
 	case !d.Proven:

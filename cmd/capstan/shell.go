@@ -56,7 +56,7 @@ func (a *app) shell(run, node, role string, command []string) error {
 		return withCode(exitEnvironment, withHint(err))
 	}
 	defer eng.Close()
-	t := docker.Terminal{In: os.Stdin, Out: a.out, Err: a.err}
+	t := docker.Terminal{In: os.Stdin, Out: a.data, Err: a.err.verbatim()}
 	if isTerminal(os.Stdin) && isTerminal(os.Stdout) {
 		old, err := term.MakeRaw(int(os.Stdin.Fd()))
 		if err != nil {
