@@ -48,6 +48,9 @@ func appendEDN(b []byte, e Event) ([]byte, error) {
 	if e.Node != "" {
 		b = appendEDNString(append(b, ", :node "...), e.Node)
 	}
+	if e.Final {
+		b = append(b, ", :final? true"...)
+	}
 	if e.Refusal != OtherRefusal {
 		b = append(append(b, ", :refusal :"...), refusals[e.Refusal]...)
 	}

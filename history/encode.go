@@ -44,6 +44,9 @@ func AppendJSON(b []byte, e Event) ([]byte, error) {
 	if err != nil {
 		return b, fmt.Errorf("encode event %d (%s %s): %w", e.Index, e.Kind, e.F, err)
 	}
+	if e.Final {
+		b = append(b, `,"final":true`...)
+	}
 	if e.Refusal != OtherRefusal {
 		b = append(b, `,"refusal":"`...)
 		b = append(append(b, refusals[e.Refusal]...), '"')

@@ -2,6 +2,7 @@ package nemesis
 
 import (
 	"context"
+	"math/rand/v2"
 
 	"github.com/capstan-dev/capstan/cluster"
 )
@@ -44,3 +45,23 @@ func (r *Reconciler) Set(ctx context.Context, owner int, w Want) error { return 
 //
 // Deprecated: Use ClusterState.
 func (s ProcessState) State() cluster.State { return s.ClusterState() }
+
+// Run is the former name of Running.
+//
+// Deprecated: Use Running.
+const Run = Running
+
+// Stage is the former name of ScriptRunner.
+//
+// Deprecated: Use ScriptRunner.
+type Stage = ScriptRunner
+
+// Set is the former name of Apply.
+//
+// Deprecated: Use Apply.
+func (s *ScriptRunner) Set(ctx context.Context, w Want) error { return s.Apply(ctx, w) }
+
+// Resolve is the former name of PickFault.
+//
+// Deprecated: Use PickFault.
+func Resolve(f Fault, rng *rand.Rand) Fault { return PickFault(f, rng) }

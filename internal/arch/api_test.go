@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -23,36 +24,62 @@ var printAPI = flag.String("api", "", "print what the packages in this checkout 
 
 // TestAPIKeepsItsPromise compares what the packages export with the lists in
 // testdata. There is one list for each release whose programs must keep working.
-// What is gone or changed must be in docs/upgrading.md, with its replacement.
+// testdata/api-broken.list has the only exceptions, each after the number of its release.
 func TestAPIKeepsItsPromise(t *testing.T) {
 	if *printAPI != "" {
-		for _, line := range exported(t, *printAPI) {
+		for _, line := range exported(t, *printAPI).lines {
 			fmt.Println(line)
 		}
 		return
 	}
-	root := moduleRoot(t)
-	now := exported(t, root)
-	told, err := os.ReadFile(filepath.Join(root, "docs/upgrading.md"))
-	if err != nil {
-		t.Fatal(err)
+	now := exported(t, moduleRoot(t))
+	excused := linesOf(t, "testdata/api-broken.list")
+	if len(excused) != brokenLines {
+		t.Errorf("api-broken.list has %d lines, want %d; if a line was given back, lower brokenLines", len(excused), brokenLines)
 	}
+	var broken []string
+	for release, promised := range releases(t) {
+		for _, line := range promised {
+			if now.has(line) {
+				continue
+			}
+			line = fmt.Sprintf("%d %s", release+1, line)
+			broken = append(broken, line)
+			if !slices.Contains(excused, line) {
+				t.Errorf("gone or changed since release %s\nwant a deprecated form of it in former.go", line)
+			}
+		}
+	}
+	for _, line := range excused {
+		if !slices.Contains(broken, line) {
+			t.Errorf("not broken: %s\nwant this line removed from api-broken.list", line)
+		}
+	}
+}
+
+// brokenLines is the length of api-broken.list. It must never grow.
+const brokenLines = 109
+
+// releases returns the exported names of each release, the oldest first.
+func releases(t *testing.T) (all [][]string) {
+	t.Helper()
 	lists, err := filepath.Glob("testdata/api-*.txt")
 	if err != nil || len(lists) == 0 {
 		t.Fatalf("there are no lists of former APIs: %v", err)
 	}
-	for _, list := range lists {
-		b, err := os.ReadFile(list)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for line := range strings.Lines(string(b)) {
-			line = strings.TrimSpace(line)
-			if !slices.Contains(now, line) && !slices.ContainsFunc(now, func(s string) bool { return keeps(s, line) }) && !mentions(string(told), line) {
-				t.Errorf("%s: gone or changed: %s\nkeep a deprecated form of it, or say in docs/upgrading.md what replaces it", list, line)
-			}
-		}
+	for n := range lists {
+		all = append(all, linesOf(t, fmt.Sprintf("testdata/api-%d.txt", n+1)))
 	}
+	return all
+}
+
+func linesOf(t *testing.T, file string) []string {
+	t.Helper()
+	b, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.FieldsFunc(string(b), func(r rune) bool { return r == '\n' })
 }
 
 // TestOnlyMeantPackagesGrow fails if a package that the README does not name gets a
@@ -66,16 +93,10 @@ func TestOnlyMeantPackagesGrow(t *testing.T) {
 	_, meant, _ := strings.Cut(string(readme), "## As a Go library")
 	meant, _, _ = strings.Cut(meant, "\n## ")
 	var known []string
-	for _, release := range []string{"1", "2"} {
-		b, err := os.ReadFile("testdata/api-" + release + ".txt")
-		if err != nil {
-			t.Fatal(err)
-		}
-		for line := range strings.Lines(string(b)) {
-			known = append(known, nameOf(line))
-		}
+	for _, line := range slices.Concat(releases(t)...) {
+		known = append(known, nameOf(line))
 	}
-	for _, line := range exported(t, root) {
+	for _, line := range exported(t, root).lines {
 		pkg, what, _ := strings.Cut(line, ": ")
 		if strings.HasPrefix(what, "field ") || strings.HasPrefix(what, "method ") || strings.Contains(meant, "`"+pkg+"`") {
 			continue
@@ -109,24 +130,47 @@ func keeps(now, old string) bool {
 	return false
 }
 
-// mentions returns true if a text names the package of a feature, or the feature
-// itself, like `nemesis.Want` or `cluster.Clocks.Offset`.
-func mentions(text, feature string) bool {
-	name := nameOf(feature)
-	pkg, _, _ := strings.Cut(feature, ": ")
-	owner, _, _ := strings.Cut(strings.TrimPrefix(name, pkg+"."), ".") // of a field or method
-	for _, s := range []string{"`" + pkg + "`", "`" + name + "`", "`" + pkg + "." + owner + "`"} {
-		if strings.Contains(text, s) {
-			return true
-		}
-	}
-	return false
+// api has a line for each exported name, field and method, in sorted order.
+type api struct {
+	lines []string
+	// aliases has, for each package, the types for which its aliases and those of its imports stand.
+	aliases map[string]map[string]string
 }
 
-// exported returns a line for each exported name, field and method of the
-// packages in a checkout. Types are written without their package, so that a
-// type may move and leave an alias behind.
-func exported(t *testing.T, dir string) []string {
+// has reports whether programs that use a feature still compile.
+func (a api) has(feature string) bool {
+	if _, found := slices.BinarySearch(a.lines, feature); found {
+		return true
+	}
+	begin, old := featureName.FindString(feature), a.withoutAliases(feature)
+	return slices.ContainsFunc(a.lines, func(now string) bool { return strings.HasPrefix(now, begin) && keeps(a.withoutAliases(now), old) })
+}
+
+var (
+	featureName = regexp.MustCompile(`^\S+ \w+ [\w.]+`)
+	identifier  = regexp.MustCompile(`\w+`)
+)
+
+func (a api) withoutAliases(feature string) string {
+	pkg, rest, _ := strings.Cut(feature, ": ")
+	return pkg + ": " + identifier.ReplaceAllStringFunc(rest, func(name string) string { return cmp.Or(a.aliases[pkg][name], name) })
+}
+
+func aliasesOf(p *types.Package) map[string]string {
+	aliases := map[string]string{}
+	for _, p := range append(slices.Clone(p.Imports()), p) {
+		for _, name := range p.Scope().Names() {
+			if o, isType := p.Scope().Lookup(name).(*types.TypeName); isType && o.IsAlias() {
+				aliases[name] = types.TypeString(types.Unalias(o.Type()), func(*types.Package) string { return "" })
+			}
+		}
+	}
+	return aliases
+}
+
+// exported returns the API of the packages in a checkout.
+// Types are written without their package, so that a type may move and leave an alias behind.
+func exported(t *testing.T, dir string) api {
 	t.Helper()
 	cmd := exec.Command("go", "list", "-export", "-deps", "-json=ImportPath,Export,Name", "./...")
 	cmd.Dir, cmd.Stderr = dir, os.Stderr
@@ -150,11 +194,13 @@ func exported(t *testing.T, dir string) []string {
 	}
 	from := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(files[path]) })
 	var all []string
+	aliases := map[string]map[string]string{}
 	for _, path := range own {
 		p, err := from.Import(path)
 		if err != nil {
 			t.Fatal(err)
 		}
+		aliases[cmp.Or(folder(path), "capstan")] = aliasesOf(p)
 		for _, name := range p.Scope().Names() {
 			if o := p.Scope().Lookup(name); o.Exported() {
 				for _, line := range featuresOf(o) {
@@ -164,7 +210,7 @@ func exported(t *testing.T, dir string) []string {
 		}
 	}
 	slices.Sort(all)
-	return slices.Compact(all)
+	return api{slices.Compact(all), aliases}
 }
 
 func featuresOf(o types.Object) []string {

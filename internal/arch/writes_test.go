@@ -34,7 +34,7 @@ var exactWrites = map[string]string{
 	"harness/live/client.go All os.Remove":                "a dead socket in capstan's own folder",
 	"harness/podagent.go Close os.RemoveAll":              "a temporary folder in a pod",
 	"harness/podagent.go takeOver os.WriteFile":           "a temporary folder in a pod",
-	"history/file.go prepare os.Remove":                   "a temporary file",
+	"history/unpack.go prepare os.Remove":                 "a temporary file",
 	"history/journal.go WriteFile output.Any":             "for other programs, which choose the file",
 	"linearize/porcupine/info.go VisualizePath os.Create": "for other programs, as in porcupine",
 	"plan/dir.go ReplaceFile output.Any":                  "for other programs, which choose the file",

@@ -52,3 +52,7 @@ func Unabbreviated(name string) string    { return isolation.Unabbreviated(name)
 func Weaker(model string) map[string]bool { return isolation.Weaker(model) }
 
 func Follows(model string, refuted []string) bool { return isolation.ImpliesAny(model, refuted) }
+
+func JudgeBesides(anomalies, models []string) isolation.Verdict {
+	return isolation.JudgeWithForms(anomalies, models)
+}

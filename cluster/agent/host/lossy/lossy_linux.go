@@ -1,0 +1,12 @@
+package lossy
+
+import (
+	"github.com/capstan-dev/capstan/internal/agent/fusefs"
+)
+
+type (
+	FS     = fusefs.FS
+	Faults = fusefs.Faults
+)
+
+func Mount(dir, back string) (*fusefs.FS, error) { return fusefs.Mount(dir, back) }
