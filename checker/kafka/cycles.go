@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
 )
 
@@ -100,7 +101,8 @@ func (s *cycleSearch) addLateSender(o *op) {
 	for ; s.of[last].through >= 0; last = s.messages[s.of[last].through].send {
 		chain = append(chain, dependency{last, s.of[last].through})
 	}
-	s.addChain("G1c-realtime", chain, fmt.Sprintf("but that was invoked only by %s, after the first poll had ended", describeEvent(last.Invoke)))
+	late := fmt.Sprintf("but the last of them began only at %s, after the first poll had ended", checker.FormatTime(last.Invoke.Time))
+	s.addChain("G1c-realtime", chain, late)
 }
 
 func (s *cycleSearch) addChain(kind string, chain []dependency, conclusion string) {

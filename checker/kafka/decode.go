@@ -10,6 +10,7 @@ import (
 
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 func (c *check) decodeCall(p history.Pair) error {
@@ -29,7 +30,8 @@ func (c *check) decodeCall(p history.Pair) error {
 	}
 	o.steps, o.answered = true, e == p.Complete
 	malformed := func() error {
-		return fmt.Errorf("event %d (%s %s) has the value %.60s, want a list of [send key value] and [poll]", e.Index, e.Kind, e.F, e.Value)
+		return fmt.Errorf("event %d (%s %s) has the value %.60s, want a list of [send key value] and [poll]",
+			e.Index, e.Kind, words.Name(e.F), e.Value)
 	}
 	var asked []byte
 	if p.Invoke != nil {
@@ -53,11 +55,12 @@ func (c *check) decodeCall(p history.Pair) error {
 		}
 		q, _ := parseStep(question)
 		if err := c.decodeStep(&o, s, q, &told); err != nil {
-			return fmt.Errorf("event %d (%s %s): %w", e.Index, e.Kind, e.F, err)
+			return fmt.Errorf("event %d (%s %s): %w", e.Index, e.Kind, words.Name(e.F), err)
 		}
 	}
 	if o.seeks && count > 1 {
-		return fmt.Errorf("event %d (%s %s): [poll key offset] must be the only step of its operation", e.Index, e.Kind, e.F)
+		return fmt.Errorf("event %d (%s %s): [poll key offset] must be the only step of its operation",
+			e.Index, e.Kind, words.Name(e.F))
 	}
 	o.blind = o.asks && !told && !o.seeks
 	c.blind = c.blind || o.blind
@@ -132,13 +135,15 @@ func (c *check) noteRebalances(o *op, log []byte) {
 			continue
 		}
 		keys, items = cutItem(items)
-		jsonvalue.Elements(keys, func(key json.RawMessage) { c.rebalanced[rebalance{o.Complete, string(keyName(key))}] = true })
+		jsonvalue.Elements(keys, func(key json.RawMessage) {
+			c.rebalanced[rebalance{o.Complete, words.Name(string(keyName(key)))}] = true
+		})
 	}
 }
 
-// assignedKeys returns the names of the keys of an assign, and whether it seeks to their beginning.
-func assignedKeys(o *op) (names map[string]bool, seeks bool) {
-	names = map[string]bool{}
+// assignedKeys returns the keys of an assign that have a log, and whether it seeks to their beginning.
+func (c *check) assignedKeys(o *op) (keys map[int32]bool, seeks bool) {
+	keys = map[int32]bool{}
 	list := cmp.Or(o.Invoke, o.Complete).Value
 	for _, e := range []*history.Event{o.Invoke, o.Complete} {
 		var marked struct {
@@ -148,8 +153,12 @@ func assignedKeys(o *op) (names map[string]bool, seeks bool) {
 			list, seeks = marked.Keys, true
 		}
 	}
-	jsonvalue.Elements(list, func(key json.RawMessage) { names[string(keyName(key))] = true })
-	return names, seeks
+	jsonvalue.Elements(list, func(key json.RawMessage) {
+		if n, used := c.keys[string(keyName(key))]; used {
+			keys[n] = true
+		}
+	})
+	return keys, seeks
 }
 
 func sameList(a, b json.RawMessage) bool {
@@ -295,7 +304,7 @@ func (c *check) keyNumber(v json.RawMessage) int32 {
 		text := string(v)
 		n = int32(len(c.logs))
 		c.keys[text] = n
-		c.logs = append(c.logs, partition{name: text})
+		c.logs = append(c.logs, partition{name: words.Name(text)})
 	}
 	return n
 }

@@ -10,7 +10,7 @@ import (
 
 // partition is the log of a key, as far as sends and polls show it.
 type partition struct {
-	name     string
+	name     string  // as messages show it
 	place    places  // by offset: its index in entries
 	entries  []entry // sorted by offset, without gaps
 	furthest int32   // the last entry that was polled, or -1

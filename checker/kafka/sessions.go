@@ -61,15 +61,13 @@ func (c *check) choosePartitions(s *session, o *op) {
 		return
 	}
 	s.subscribed = o.subscribes || s.subscribed && o.Outcome() != history.OK
-	names, seeks := assignedKeys(o)
-	maps.DeleteFunc(s.polls, func(key int32, _ reader) bool { return seeks || c.subscribers || !names[c.logs[key].name] })
+	keys, seeks := c.assignedKeys(o)
+	maps.DeleteFunc(s.polls, func(key int32, _ reader) bool { return seeks || c.subscribers || !keys[key] })
 	if !seeks || o.Outcome() != history.OK {
 		return
 	}
-	for name := range names {
-		if key, used := c.keys[name]; used {
-			s.polls[key] = reader{at: -1, by: o.Complete}
-		}
+	for key := range keys {
+		s.polls[key] = reader{at: -1, by: o.Complete}
 	}
 }
 
@@ -84,7 +82,8 @@ func (c *check) findPrecommitted(o *op) {
 	for _, r := range o.polls {
 		if sent[r.message] {
 			c.found.Add("precommitted-read", func() string {
-				return fmt.Sprintf("the transaction of %s polled %s, which it had sent itself and not committed", describeEvent(o.Complete), c.describeMessage(r.message))
+				return fmt.Sprintf("the transaction of %s polled %s, which it had sent itself and not committed",
+					describeEvent(o.Complete), c.describeMessage(r.message))
 			}, o.Invoke, o.Complete)
 		}
 	}
@@ -204,8 +203,10 @@ func (c *check) checkPoll(subscribed bool, o *op, key int32, before reader, at i
 	l.entries[at].skips--
 	c.found.Add(internalKind("poll-skip", one), func() string {
 		skipped := l.entries[before.at+1]
-		return fmt.Sprintf("%s polled offset %d of key %s directly after offset %d: it skipped %d messages, the first of which is %s at offset %d",
-			describeEvent(o.Complete), now.offset, l.name, last.offset, at-before.at-1, c.valueText(c.messages[skipped.message].value), skipped.offset)
+		return fmt.Sprintf("%s polled offset %d of key %s directly after offset %d: "+
+			"it skipped %d messages, the first of which is %s at offset %d",
+			describeEvent(o.Complete), now.offset, l.name, last.offset, at-before.at-1,
+			c.valueText(c.messages[skipped.message].value), skipped.offset)
 	}, before.by, o.Invoke, o.Complete, l.entries[before.at+1].by)
 }
 
@@ -230,12 +231,14 @@ func (c *check) checkSeek(o *op) {
 			c.checkPoll(false, o, key, reader{at: before, by: o.Complete}, at)
 		case r.offset < o.from:
 			c.found.Add("nonmonotonic-poll", func() string {
-				return fmt.Sprintf("%s polled key %s from offset %d, and got the earlier offset %d", describeEvent(o.Complete), l.name, o.from, r.offset)
+				return fmt.Sprintf("%s polled key %s from offset %d, and got the earlier offset %d",
+					describeEvent(o.Complete), l.name, o.from, r.offset)
 			}, o.Invoke, o.Complete)
 		case at > 0 && l.entries[at-1].offset >= o.from:
 			skipped := l.entries[at-1]
 			c.found.Add("poll-skip", func() string {
-				return fmt.Sprintf("%s polled key %s from offset %d, and got offset %d first: it skipped message %s, which is at offset %d according to %s", describeEvent(o.Complete),
+				return fmt.Sprintf("%s polled key %s from offset %d, and got offset %d first: "+
+					"it skipped message %s, which is at offset %d according to %s", describeEvent(o.Complete),
 					l.name, o.from, r.offset, c.valueText(c.messages[skipped.message].value), skipped.offset, describeEvent(skipped.by))
 			}, o.Invoke, o.Complete, skipped.by)
 		}
@@ -258,7 +261,8 @@ func (c *check) findGroupSkips() {
 		for _, e := range l.entries[:l.group.at] {
 			if e.polled && !c.messages[e.message].grouped {
 				c.found.Add("group-skip", func() string {
-					return fmt.Sprintf("no member of the group polled %s, which is at offset %d according to %s, although %s polled offset %d for the group",
+					return fmt.Sprintf("no member of the group polled %s, which is at offset %d according to %s, "+
+						"although %s polled offset %d for the group",
 						c.describeMessage(e.message), e.offset, describeEvent(e.by), describeEvent(l.group.by), l.entries[l.group.at].offset)
 				}, e.by, l.group.by)
 			}

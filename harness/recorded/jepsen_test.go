@@ -85,7 +85,8 @@ func TestConsumersOfKafka(t *testing.T) {
 		{"a poll that failed takes nothing", "1 fail poll | [[:poll]]\n" + last, "invalid", "poll-skip"},
 		{"one of unknown outcome may", "1 info poll | [[:poll]]\n" + last, "valid", ""},
 		{"skip in a transaction that failed", strings.Replace(last, "ok", "fail", 1), "invalid", "poll-skip"},
-		{"back in a transaction of unknown outcome", `4 info poll | [[:poll]] | [[:poll {"7" [[1 2] [0 1]]}]]`, "invalid", "int-nonmonotonic-poll"},
+		{"back in a transaction of unknown outcome", `4 info poll | [[:poll]] | [[:poll {"7" [[1 2] [0 1]]}]]`,
+			"invalid", "int-nonmonotonic-poll"},
 		{"a member jumps between operations", joins + strings.Replace(all+"\n"+rest, "1 ok", "2 ok", 2), "valid", "as they may"},
 		{"a member jumps within one", joins + jumps, "invalid", "int-poll-skip"},
 		{"during a rebalance", joins + jumps + " | | :rebalance-log [{:type :revoked, :keys [5 7]}]", "valid", "as they may"},
@@ -103,15 +104,17 @@ func TestProducersOfKafka(t *testing.T) {
 	judgeStories(t, "", recorded.Options{}, []story{
 		{"all of a transaction", unknown + poll + "[[:poll {1 [[0 5]], 2 [[0 6] [2 7]]}]]", "valid", ""},
 		{"nothing of it", unknown + poll + "[[:poll {2 [[2 7]]}]]", "valid", ""},
-		{"half of it", unknown + poll + "[[:poll {1 [[0 5]], 2 [[2 7]]}]]", "invalid", "so it was committed; it got offset 0 and was never polled"},
+		{"half of it", unknown + poll + "[[:poll {1 [[0 5]], 2 [[2 7]]}]]",
+			"invalid", "so it was committed; it got offset 0 and was never polled"},
 		{"only an aborted transaction got it", two + "2 ok subscribe | [1]\n2 fail txn | [[:poll]] | [[:poll {1 [[0 5]]}]]\n" +
 			poll + "[[:poll {1 [[1 6]]}]]", "invalid", "only operations that did not succeed polled it"},
 		{"and nobody came further", two + "2 fail txn | [[:poll]] | [[:poll {1 [[0 5] [1 6]]}]]", "unknown", "were not polled"},
 		{"a lost answer may have it", two + "2 info poll | [[:poll]]\n" + poll + "[[:poll {1 [[1 6]]}]]", "unknown", "may have taken it"},
 		{"but a read from the beginning must", two + "2 info poll | [[:poll]]\n3 ok assign | [1] | | :seek-to-beginning? true\n" +
 			poll + "[[:poll {1 [[1 6]]}]]", "invalid", "lost-write"},
-		{"one transaction polls the other", both + "0 end txn | [[:send 1 [0 5]] [:poll {}]]\n1 end txn | [[:send 2 [0 6]] [:poll {1 [[0 5]]}]]\n" +
-			poll + "[[:poll {2 [[0 6]]}]]", "valid", ""},
+		{"one transaction polls the other",
+			both + "0 end txn | [[:send 1 [0 5]] [:poll {}]]\n1 end txn | [[:send 2 [0 6]] [:poll {1 [[0 5]]}]]\n" +
+				poll + "[[:poll {2 [[0 6]]}]]", "valid", ""},
 		{"both do", both + "0 end txn | [[:send 1 [0 5]] [:poll {2 [[0 6]]}]]\n1 end txn | [[:send 2 [0 6]] [:poll {1 [[0 5]]}]]",
 			"invalid", "G1c [0 1 2 3]"},
 		{"polled before its transaction had polled", "0 begin txn | [[:send 1 5] [:poll]]\n" + poll + `[[:poll {1 [[0 5]]}]]
@@ -161,7 +164,8 @@ func TestReplicasOfCounters(t *testing.T) {
 	judgeStories(t, "0 ok add | 4\n", recorded.Options{Model: "g-counter"}, []story{
 		{"a replica stays behind", "1 ok read | nil | 0 | :final? true\n0 ok read | nil | 4 | :final? true", "invalid", "lost"},
 		{"a process read before the final reads", "1 ok read | nil | 0\n0 ok read | nil | 4 | :final? true", "valid", ""},
-		{"the error of a store behind it", `1 fail read | nil | | | :error [:key-does-not-exist "no sum"]` + "\n0 ok read | nil | 4", "valid", ""},
+		{"the error of a store behind it",
+			`1 fail read | nil | | | :error [:key-does-not-exist "no sum"]` + "\n0 ok read | nil | 4", "valid", ""},
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/number"
 	"github.com/capstan-dev/capstan/internal/settled"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 const (
@@ -162,7 +163,7 @@ func (a *audit) doubt(ctx context.Context, read *balancesRead, changes []int64, 
 	case otherFits:
 		return "another final read has the right balances, so this replica may only be late", nil
 	case len(a.end.Unread) > 0:
-		return a.end.Unread[0] + " was not read at the end, and may have the right balances", nil
+		return words.Name(a.end.Unread[0]) + " was not read at the end, and may have the right balances", nil
 	case a.waited:
 		return "", nil
 	case settled.FaultRemains(a.h):

@@ -24,7 +24,8 @@ type transfer struct {
 }
 
 func (x transfer) String() string {
-	return fmt.Sprintf("0 invoke transfer %s\n0 %s transfer %[1]s\n", fmt.Sprintf(`{"from":%d,"to":%d,"amount":%d}`, x.from, x.to, x.amount), x.outcome)
+	value := fmt.Sprintf(`{"from":%d,"to":%d,"amount":%d}`, x.from, x.to, x.amount)
+	return fmt.Sprintf("0 invoke transfer %s\n0 %s transfer %[1]s\n", value, x.outcome)
 }
 
 func (x transfer) apply(balances []int) {
@@ -46,7 +47,8 @@ func TestTransfers(t *testing.T) {
 		{"lost beside an unknown one", open + done + unknown + read(0, "[23,20,17]"), "invalid wrong-balance[0 1 2 3 6 7]",
 			"the transfer of 7 from account 0 to account 1, which was acknowledged to process 0 on n0 at 0.003 s, was lost"},
 		{"twice", open + done + read(0, "[6,34,20]"), "invalid wrong-balance[0 1 2 3 4 5]", "was applied twice"},
-		{"an unknown one twice", open + unknown + read(0, "[26,20,14]"), "invalid wrong-balance[0 1 4 5]", "no choice of the 1 transfer of unknown"},
+		{"an unknown one twice", open + unknown + read(0, "[26,20,14]"), "invalid wrong-balance[0 1 4 5]",
+			"no choice of the 1 transfer of unknown"},
 		{"applied although it failed", open + failed + read(0, "[20,16,24]"), "invalid wrong-balance[0 1 2 3 4 5]", "which failed for process 0"},
 		{"an unknown one after the final read", open + done + read(0, "[16,27,17]") + unknown, "invalid wrong-balance[0 1 4 5]", ""},
 		{"no opening read", done + read(0, "[20,20,20]") + read(0, "[20,20,20]"), "valid", "did not look for lost transfers"},
@@ -58,7 +60,8 @@ func TestTransfers(t *testing.T) {
 		{"accounts without money are left out", read(0, `{"0":7}`) + done + read(0, `{"1":7}`), "valid", "follow from"},
 		{"other names", read(0, `{"a":7,"b":0}`) + done + read(0, `{"a":0,"b":7}`), "valid", "do not have the accounts that event 2 names"},
 		{"another form", open + "0 invoke transfer [0,1,7]\n0 ok transfer\n" + read(0, "[13,27,20]"), "valid", "want a map with from, to"},
-		{"an answer that may be a refusal", open + `0 invoke transfer {"from":0,"to":1,"amount":70}` + "\n0 ok transfer false\n" + open, "valid", ""},
+		{"an answer that may be a refusal",
+			open + `0 invoke transfer {"from":0,"to":1,"amount":70}` + "\n0 ok transfer false\n" + open, "valid", ""},
 	} {
 		res := checker.Run(t.Context(), bank.NewChecker(bank.Options{}), transcript.Parse(t, c.text))
 		got, said := strings.TrimSpace(res.Verdict.String()+" "+transcript.Kinds(res)), fmt.Sprint(res.Reason, res.Notes)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // maxMoney keeps all sums far from the limits of 64 bits.
@@ -26,7 +27,7 @@ type booking struct {
 // ledger has the transfers of a history, and numbers their accounts.
 type ledger struct {
 	bookings []booking
-	accounts []string
+	accounts []string // as messages show them
 	numbers  map[string]int
 }
 
@@ -34,7 +35,7 @@ func (l *ledger) numberOf(account string) int {
 	n, known := l.numbers[account]
 	if !known {
 		n = len(l.accounts)
-		l.numbers[account], l.accounts = n, append(l.accounts, account)
+		l.numbers[account], l.accounts = n, append(l.accounts, words.Name(account))
 	}
 	return n
 }

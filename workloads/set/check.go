@@ -194,7 +194,7 @@ func (c *check) loadHistory(h *history.History) error {
 				c.reads = append(c.reads, *x)
 			}
 		default:
-			return fmt.Errorf("event %d is a %s, but a set knows add and read only", x.Invoke, x.F)
+			return fmt.Errorf("event %d is a %s, but a set knows add and read only", x.Invoke, words.Name(x.F))
 		}
 	}
 	c.d.Reads = len(c.reads)
@@ -414,7 +414,8 @@ func (c *check) judgeMissing(e *element, r *call, begin moment) {
 		}
 	case fate == settled.PossiblyLost && !c.o.Linearizable:
 		if c.d.Found["possibly-lost"]++; c.possible == "" {
-			c.possible = fmt.Sprintf("element %s, %s, is in no final read, but %s was not read then", e.text, e.explainKnown(), c.end.Unread[0])
+			c.possible = fmt.Sprintf("element %s, %s, is in no final read, but %s was not read then",
+				e.text, e.explainKnown(), words.Name(c.end.Unread[0]))
 			if e.before != nil {
 				c.possible += fmt.Sprintf("; it was in the last read of %s, which returned at %s", describeProcess(e.before), words.Time(e.before.End))
 			}
@@ -524,7 +525,8 @@ func (c *check) decideVerdict() {
 		c.res.Verdict, c.res.Reason = checker.Unknown, fmt.Sprintf("%d elements may be lost: %s", c.d.Found["possibly-lost"], c.possible)
 	case c.late != "":
 		c.res.Verdict = checker.Unknown
-		c.res.Reason = fmt.Sprintf("the replicas differ at the end, but may only be late: %s; in the final reads, %s", c.late, c.describeStaleNodes())
+		c.res.Reason = fmt.Sprintf("the replicas differ at the end, but may only be late: %s; in the final reads, %s",
+			c.late, c.describeStaleNodes())
 	default:
 		c.res.Reason = fmt.Sprintf("no element lost of %s acknowledged, in %s, %d of them final", number.Text(c.d.Acknowledged), number.Of(c.d.Reads, "read"), c.d.FinalReads)
 		if n := c.d.Found["stale"]; n > 0 {

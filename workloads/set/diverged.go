@@ -74,8 +74,8 @@ func (c *check) judgeDiverged(e *element) {
 
 func (e *element) explainDiverged() string {
 	r := e.behind
-	who := r.Node
-	if who == "" {
+	who := words.Name(r.Node)
+	if r.Node == "" {
 		who = fmt.Sprintf("the node of process %d", r.Process)
 	}
 	final := fmt.Sprintf("it is missing from the final read of %s, which began at %s", describeProcess(r), words.Time(r.Start))
