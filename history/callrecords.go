@@ -314,8 +314,9 @@ func (s *historyBuilder) addCall(r *record) error {
 	if r.Process == Nemesis {
 		begin.Kind, begin.F, end.Kind, end.F = Info, "start-"+r.F, Info, "stop-"+r.F
 	} else if r.Kind != OK {
-		if r.Kind != Fail || !isCAS(r.F) || !reportsFound(c.in, c.out) {
-			end.Value = c.in
+		end.Value = c.in
+		if r.Kind == Fail && isCAS(r.F) && c.answered {
+			end.Value = withKeyOfCAS(c.in, c.out)
 		}
 	} else if string(c.out) == "true" && isCAS(r.F) {
 		end.Value = c.in
@@ -336,16 +337,14 @@ func isCAS(f string) bool {
 	return slices.Contains([]string{"cas", "compareandset", "compareandswap"}, foldName(f))
 }
 
-// reportsFound reports whether the answer of a cas is its argument with the value that it
-// found: [old, new, found], perhaps after a key.
-func reportsFound(in, out json.RawMessage) bool {
-	begin, list := bytes.CutSuffix(in, []byte("]"))
-	if list && bytes.HasPrefix(out, slices.Concat(begin, []byte(","))) {
-		return true
+// withKeyOfCAS returns [key, answer] if the argument of a cas is [key, [old, new]], and the
+// answer does not repeat the key.
+func withKeyOfCAS(in, out json.RawMessage) json.RawMessage {
+	key, change, _ := SplitPair(in)
+	if _, _, keyed := SplitPair(change); !keyed || bytes.HasPrefix(out, fmt.Appendf(nil, "[%s,", key)) {
+		return out
 	}
-	key, in, keyed := SplitPair(in)
-	same, out, pair := SplitPair(out)
-	return keyed && pair && bytes.Equal(key, same) && reportsFound(in, out)
+	return fmt.Appendf(nil, "[%s,%s]", key, out)
 }
 
 // sortCalls sorts the events of whole calls by their times, and subtracts the

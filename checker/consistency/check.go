@@ -9,6 +9,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/failedcas"
 	"github.com/capstan-dev/capstan/internal/number"
 	"github.com/capstan-dev/capstan/internal/suggest"
 )
@@ -21,6 +22,9 @@ func New(model string, o Options) (checker.Checker, error) {
 	}
 	if len(o.Init) > 0 && !json.Valid(o.Init) {
 		return nil, fmt.Errorf("initial value %.40q is not JSON", o.Init)
+	}
+	if !slices.Contains([]failedcas.Rule{"", failedcas.Drop, failedcas.Mismatch}, o.failedCAS()) {
+		return nil, fmt.Errorf("the meaning of a failed cas cannot be %q; it can be: %s, %s", o.FailedCAS, failedcas.Drop, failedcas.Mismatch)
 	}
 	return check{model, o}, nil
 }
@@ -41,11 +45,15 @@ func (c check) Check(ctx context.Context, h *history.History) (checker.Result, e
 	if len(h.Events) == 0 {
 		return checker.Result{Verdict: checker.Unknown, Reason: "the history is empty"}, nil
 	}
-	r, err := Classify(ctx, h, c.o)
+	patience := briefPatience
+	if c.model == Sequential {
+		patience = fullPatience
+	}
+	r, err := classify(ctx, h, c.o, patience)
 	if err != nil {
 		return checker.Result{}, err
 	}
-	res := checker.Result{Verdict: checker.Valid}
+	res := checker.Result{Verdict: checker.Valid, Notes: c.o.failedCAS().Notes(h)}
 	if res.Data, err = json.Marshal(r); err != nil {
 		return checker.Result{}, fmt.Errorf("encode report: %w", err)
 	}

@@ -3,9 +3,11 @@ package consistency
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/failedcas"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
 )
 
@@ -20,13 +22,26 @@ type Options struct {
 	// "invalid". Linearizable is empty if linearizability was not checked or
 	// not decided.
 	Linearizable string
-	// Memory limits the size of the vector clocks in bytes. 0 means 256 MiB.
+	// Memory limits the vector clocks and the search, in bytes. 0 means 256 MiB.
 	Memory int64
-	// IgnoreFailedCAS leaves out every failed compare-and-set.
+	// IgnoreFailedCAS is the same as FailedCAS "drop".
 	IgnoreFailedCAS bool
+	// FailedCAS says what a failed compare-and-set proves, as in linear.Options.
+	FailedCAS string
+}
+
+func (o Options) failedCAS() failedcas.Rule {
+	if o.IgnoreFailedCAS {
+		return failedcas.Drop
+	}
+	return failedcas.Rule(o.FailedCAS)
 }
 
 const defaultMemory = 256 << 20
+
+// impossible is what a compare-and-set has seen if it failed although it found the
+// expected value. No operation writes this number.
+const impossible = math.MaxInt32
 
 // Input is a history in the form that this package needs.
 type Input struct {
@@ -36,9 +51,12 @@ type Input struct {
 	// its completion in the history. The position of the completion is -1 if
 	// there is no completion.
 	Calls [][2]int32
-	// LeftOut is the number of failed compare-and-sets that did not report the
-	// value they found.
+	// LeftOut is the number of failed compare-and-sets that prove nothing.
 	LeftOut int
+
+	// mismatches are the failed compare-and-sets that only prove which value they
+	// did not find. They are not in Ops.
+	mismatches []step
 
 	h        *history.History
 	keys     []string
@@ -66,7 +84,7 @@ func FromHistory(h *history.History, o Options) (*Input, error) {
 		in.Init = append(in.Init, init)
 		for n := range t.Len(key) {
 			p := t.Pair(key, n)
-			op := Op{Process: int32(p.Invoke.Process), Key: int32(key), See: None, Set: None, Note: int32(len(in.Calls))}
+			op := step{Op: Op{Process: int32(p.Invoke.Process), Key: int32(key), See: None, Set: None, Note: int32(len(in.Calls))}}
 			use, err := in.decodeValues(&op, t, key, p, o)
 			if err != nil {
 				return nil, fmt.Errorf("decode history: %w", err)
@@ -82,10 +100,15 @@ func FromHistory(h *history.History, o Options) (*Input, error) {
 			}
 			begin, end := t.Interval(key, n)
 			op.Node, op.Call, op.Return = node, int64(begin), int64(end)
-			if op.Crashed = p.Outcome() == history.Info; op.Crashed {
-				op.Return = Never
+			if p.Outcome() == history.Info {
+				op.Crashed, op.Return = true, Never
 			}
-			in.Ops[places[begin]], in.Calls = op, append(in.Calls, [2]int32{int32(begin), int32(end)})
+			in.Calls = append(in.Calls, [2]int32{int32(begin), int32(end)})
+			if op.unequal {
+				in.mismatches = append(in.mismatches, op)
+			} else {
+				in.Ops[places[begin]] = op.Op
+			}
 		}
 	}
 	in.Ops = slices.DeleteFunc(in.Ops, func(ignored Op) bool { return ignored.Return == 0 })
@@ -105,7 +128,7 @@ func callNumbers(h *history.History) (before []int32, calls int32) {
 
 // decodeValues fills in the value that an operation read, and the value that it
 // wrote. `use` is false if the caller must ignore the operation.
-func (in *Input) decodeValues(op *Op, t *history.Table, key int, p history.Pair, o Options) (use bool, err error) {
+func (in *Input) decodeValues(op *step, t *history.Table, key int, p history.Pair, o Options) (use bool, err error) {
 	arg, outcome := t.Value(key, p.Invoke), p.Outcome()
 	if outcome == history.OK && p.Invoke.F != "read" && string(t.Value(key, p.Complete)) != string(arg) {
 		if err := t.WithoutKey(key, p).Repeats(); err != nil {
@@ -123,27 +146,32 @@ func (in *Input) decodeValues(op *Op, t *history.Table, key int, p history.Pair,
 		op.Set = in.values.NumberOf(arg)
 		return outcome != history.Fail, nil
 	case "cas":
-		use, err = in.decodeCAS(op, t, key, p)
-		return use && (outcome != history.Fail || !o.IgnoreFailedCAS), err
+		return in.decodeCAS(op, t, key, p, o.failedCAS())
 	}
 	return false, fmt.Errorf("event %d has f %q, want read, write or cas", p.Invoke.Index, p.Invoke.F)
 }
 
-// decodeCAS decodes a compare-and-set. The completion of a failed
-// compare-and-set may report the value that was found, as [old, new, found].
-func (in *Input) decodeCAS(op *Op, t *history.Table, key int, p history.Pair) (use bool, err error) {
-	from, to, ok := history.SplitPair(t.Value(key, p.Invoke))
+func (in *Input) decodeCAS(op *step, t *history.Table, key int, p history.Pair, rule failedcas.Rule) (use bool, err error) {
+	arg := t.Value(key, p.Invoke)
+	from, to, ok := history.SplitPair(arg)
 	if !ok {
-		return false, fmt.Errorf("event %d is a cas with the value %.60s, want [old, new]", p.Invoke.Index, t.Value(key, p.Invoke))
+		return false, fmt.Errorf("event %d is a cas with the value %.60s, want [old, new]", p.Invoke.Index, arg)
 	}
+	op.See = in.values.NumberOf(from)
 	if p.Outcome() != history.Fail {
-		op.See, op.Set = in.values.NumberOf(from), in.values.NumberOf(to)
+		op.Set = in.values.NumberOf(to)
 		return true, nil
 	}
-	if found, ok := jsonvalue.Third(t.Value(key, p.Complete)); ok {
-		op.See = in.values.NumberOf(found)
-		return true, nil
+	switch proof := rule.Read(p.Complete, arg, t.Value(key, p.Complete)); {
+	case !proof.Mismatch:
+		in.LeftOut++
+		return false, nil
+	case proof.Found == nil:
+		op.unequal = true
+	case in.values.NumberOf(proof.Found) == op.See:
+		op.See = impossible
+	default:
+		op.See = in.values.NumberOf(proof.Found)
 	}
-	in.LeftOut++
-	return false, nil
+	return true, nil
 }

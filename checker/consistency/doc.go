@@ -9,10 +9,11 @@
 //
 // # Rules
 //
-// A value may be written only once for each key. So each read shows which write
-// it saw, or that it saw the initial value. The package checks this rule. If a
-// value was written several times, the package ignores the reads of this value.
-// If reads were ignored, a model that is not refuted is undecided.
+// If a value is written only once to a key, each read of it shows which write it
+// saw. Other reads are ambiguous. The package first judges the history without
+// them, and then chooses a write for each of them. A model holds if it allows this
+// choice. For sequential, a search tries all choices. A weaker model is undecided
+// if it does not allow the first choice.
 //
 // Program order is the order in which a process ran its operations. A failed
 // operation did not happen. A crashed write happened if somebody read its
@@ -21,10 +22,10 @@
 // operations of the process.
 //
 // A successful compare-and-set is one operation that reads and writes. A failed
-// compare-and-set is a read if it reports the value that it found, and is
-// ignored otherwise. If a compare-and-set crashed but took effect, it found the
-// value that it expected. Only the model sequential uses this fact. If a read
-// returned a value that nobody wrote, all models are refuted. No model uses
+// compare-and-set is a read if it reports the value that it found, and an ambiguous
+// read if it only proves a mismatch. If a compare-and-set crashed but took effect, it
+// found the value that it expected. Only the model sequential uses this fact. If a
+// read returned a value that nobody wrote, all models are refuted. No model uses
 // real time.
 //
 // # Definitions
@@ -114,7 +115,7 @@
 // reads, which transactions do not. Most models are always decided, in O(n k) time
 // for n operations and k processes. There are two exceptions:
 //
-//   - sequential is always decided if there is only one key. For several keys,
+//   - sequential is always decided for one key without ambiguous reads. Otherwise,
 //     the problem is NP-complete. The judge searches for an order, and the
 //     package verifies it. For a witness, the package infers which operations
 //     must come before others, until there is a cycle (saturation: Zennou,

@@ -30,10 +30,10 @@ type Report struct {
 	Operations int `json:"operations"`
 	Processes  int `json:"processes"`
 	Keys       int `json:"keys"`
-	// Ambiguous is the number of reads that were ignored because their value
-	// was written several times. LeftOut is the number of failed
-	// compare-and-sets that were ignored because they did not report the value
-	// that they found.
+	// Ambiguous is the number of operations that do not show which write they saw:
+	// their value was written several times, or they are failed compare-and-sets
+	// that do not name it. LeftOut is the number of failed compare-and-sets that
+	// prove nothing.
 	Ambiguous int `json:"ambiguous"`
 	LeftOut   int `json:"left_out"`
 
@@ -108,11 +108,17 @@ type classifier struct {
 	count  map[string]int
 	tally  []*tally
 	shared *viewSearch
+	// unordered has the operations for which the search has found no order.
+	unordered []step
 }
 
 // Classify decides all models for a history. Classify returns an error only if
 // the history cannot be decoded.
 func Classify(ctx context.Context, h *history.History, o Options) (Report, error) {
+	return classify(ctx, h, o, briefPatience)
+}
+
+func classify(ctx context.Context, h *history.History, o Options, patience int) (Report, error) {
 	in, err := FromHistory(h, o)
 	if err != nil {
 		return Report{}, err
@@ -120,6 +126,9 @@ func Classify(ctx context.Context, h *history.History, o Options) (Report, error
 	c, err := decideModels(ctx, in.Ops, in.Init, o)
 	if err != nil {
 		return Report{}, err
+	}
+	if c.t.ambiguous+len(in.mismatches) > 0 && o.Linearizable != "valid" {
+		c.resolve(in.steps(), patience)
 	}
 	return in.buildReport(c), nil
 }
@@ -183,8 +192,13 @@ func (c *classifier) markHolds(model string) {
 func (c *classifier) markRefuted(v violation, count int) {
 	v.ops = c.t.withObservers(v.ops)
 	c.found[v.model], c.count[v.model] = v, count
+	c.refuteFrom(v.model)
+}
+
+// refuteFrom marks a model and all stronger ones as refuted.
+func (c *classifier) refuteFrom(model string) {
 	for _, m := range append(Models(), Linearizable) {
-		if Implies(m, v.model) {
+		if Implies(m, model) {
 			c.states[m] = refuted
 		}
 	}
@@ -311,11 +325,14 @@ func (c *classifier) judgeByClocks(s *sessions, order []int32, undecided func(..
 func (in *Input) buildReport(c *classifier) Report {
 	r := Report{
 		Refuted: []Refutation{}, AlsoRefuted: []string{}, NotRefuted: []string{}, Undecided: []Undecided{}, Strongest: []string{},
-		Operations: len(in.Ops), Keys: len(in.keys), Ambiguous: c.t.ambiguous, LeftOut: in.LeftOut,
+		Operations: len(in.Ops) + len(in.mismatches), Keys: len(in.keys), Ambiguous: c.t.ambiguous + len(in.mismatches), LeftOut: in.LeftOut,
 	}
 	processes := map[int32]bool{}
 	for i := range in.Ops {
 		processes[in.Ops[i].Process] = true
+	}
+	for _, m := range in.mismatches {
+		processes[m.Process] = true
 	}
 	r.Processes = len(processes)
 	names := Models()
@@ -326,19 +343,20 @@ func (in *Input) buildReport(c *classifier) Report {
 		v, own := c.found[m]
 		switch {
 		case own:
-			v = c.t.shrinkWitness(v, in.Init)
-			r.Refuted = append(r.Refuted, Refutation{m, c.count[m], in.commonKey(c.t, v.ops), in.eventIndexes(c.t, v.ops), in.renderWitness(c.t, v)})
+			r.Refuted = append(r.Refuted, in.refutation(c.t, c.t.shrinkWitness(v, in.Init), c.count[m]))
+		case m == Sequential && c.unordered != nil:
+			t, v := withoutOrder(c.unordered)
+			r.Refuted = append(r.Refuted, in.refutation(t, v, 1))
 		case c.states[m] == refuted:
 			r.AlsoRefuted = append(r.AlsoRefuted, m)
 		}
 	}
 	for _, m := range names {
-		switch {
-		case c.states[m] == refuted:
-		case c.states[m] == holds && (r.Ambiguous == 0 || c.o.Linearizable == "valid"):
+		switch c.states[m] {
+		case holds:
 			r.NotRefuted = append(r.NotRefuted, m)
-		default:
-			r.Undecided = append(r.Undecided, Undecided{m, c.explainModel(m)})
+		case open:
+			r.Undecided = append(r.Undecided, Undecided{m, cmp.Or(c.why[m], "not decided")})
 		}
 	}
 	for _, m := range r.NotRefuted {
@@ -351,11 +369,11 @@ func (in *Input) buildReport(c *classifier) Report {
 	return r
 }
 
-func (c *classifier) explainModel(model string) string {
-	if c.states[model] == holds {
-		return fmt.Sprintf("not refuted, but %d reads returned a value that more than one operation wrote", c.t.ambiguous)
+func (in *Input) refutation(t *trace, v violation, count int) Refutation {
+	if t.ops[v.accused].See == impossible {
+		v.template = fmt.Sprintf("{%d} failed, although it found the expected value", v.accused)
 	}
-	return cmp.Or(c.why[model], "not decided")
+	return Refutation{v.model, count, in.commonKey(t, v.ops), in.eventIndexes(t, v.ops), in.renderWitness(t, v)}
 }
 
 // listGuarantees returns the session guarantees, whose violations are counted.

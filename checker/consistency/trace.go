@@ -103,7 +103,7 @@ func (t *trace) sawValue(i int32) bool { return t.writerOf[i] >= 0 || t.writerOf
 func newTrace(ops []Op, init []int32) (*trace, error) {
 	t := &trace{thinAirRead: -1}
 	setter, many := indexWriters(ops, init)
-	seen := markObserved(ops, setter)
+	seen := markObserved(ops, setter, many)
 	t.ops = ops[:0] // if nothing is removed, both share their memory
 	if slices.ContainsFunc(ops, func(o Op) bool { return o.Crashed }) {
 		t.ops = make([]Op, 0, len(ops))
@@ -178,12 +178,13 @@ func indexWriters(ops []Op, init []int32) (setter *writerTable, many map[keyValu
 
 // markObserved returns true for each crashed write whose value a completed
 // operation saw. If the write is a compare-and-set that found the value of
-// another crashed write, the other write is marked too.
-func markObserved(ops []Op, setter *writerTable) []bool {
+// another crashed write, the other write is marked too. A value that was written
+// several times does not show which write happened.
+func markObserved(ops []Op, setter *writerTable, many map[keyValue]bool) []bool {
 	seen := make([]bool, len(ops))
 	var work []int32
 	see := func(c keyValue) {
-		if i, ok := setter.writerOf(c); ok && ops[i].Crashed && !seen[i] {
+		if i, ok := setter.writerOf(c); ok && ops[i].Crashed && !seen[i] && !many[c] {
 			seen[i] = true
 			work = append(work, i)
 		}

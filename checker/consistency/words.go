@@ -3,6 +3,7 @@ package consistency
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -54,13 +55,22 @@ func (in *Input) describeOp(t *trace, i int32) string {
 	if len(in.keys) > 1 {
 		on = " on key " + in.keys[o.Key]
 	}
+	isCAS := in.h.Events[in.Calls[o.Note][0]].F == "cas"
 	switch {
-	case o.Set == None:
+	case !isCAS && o.Set == None:
 		return "read of " + in.values.Text(o.See) + on
-	case o.See == None:
+	case !isCAS:
 		return "write of " + in.values.Text(o.Set) + on
+	case o.See == None: // the witness does not depend on the value that it found
+		return "cas to " + in.values.Text(o.Set) + on
+	case o.Set != None:
+		return "cas from " + in.values.Text(o.See) + " to " + in.values.Text(o.Set) + on
+	case o.See == impossible:
+		return "cas" + on
+	case slices.ContainsFunc(in.mismatches, func(m step) bool { return m.Note == o.Note }):
+		return "failed cas" + on + " that did not find " + in.values.Text(o.See)
 	}
-	return "cas from " + in.values.Text(o.See) + " to " + in.values.Text(o.Set) + on
+	return "failed cas" + on + " that found " + in.values.Text(o.See)
 }
 
 // whereAndWhen returns the node and the time of an operation, like "(n2, 12.004

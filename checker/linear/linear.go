@@ -51,11 +51,11 @@ type Options struct {
 	// Nil is empty, NilWildcard applies if there is an initial value Init, and
 	// NilAbsent if there is none.
 	Nil string
-	// FailedCAS says how to treat failed compare-and-sets that do not report
-	// the value that they found. FailedDrop: they are ignored. FailedMismatch:
-	// each of them found another value than the one that it compares with. If
-	// FailedCAS is empty, the recorded error decides: if it proves a mismatch
-	// (history.ErrUnmet), FailedMismatch applies, and otherwise FailedDrop.
+	// FailedCAS says what a failed compare-and-set proves. FailedDrop: nothing.
+	// FailedMismatch: if it reached a node, it found another value than the one
+	// that it compares with. If FailedCAS is empty, the call must show a mismatch:
+	// by the error history.ErrUnmet, by the answer false, or by the value that it
+	// found, alone or as [old, new, found].
 	FailedCAS string
 	// The option Without lists the steps of the check to skip, see Steps.
 	Without []string

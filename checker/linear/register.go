@@ -6,6 +6,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/linear/register"
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/failedcas"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
 )
 
@@ -95,8 +96,6 @@ func (k *keyCalls) nilSaysNothing() bool {
 	return k.o.Nil == NilWildcard || k.o.Nil == "" && len(k.o.Init) > 0
 }
 
-// decodeCAS decodes a compare-and-set. The completion of a failed
-// compare-and-set may report the value that was found, as [old, new, found].
 func (k *keyCalls) decodeCAS(c call, values *jsonvalue.Names) (in register.In, out register.Out, use bool, err error) {
 	old, new, ok := history.SplitPair(c.in)
 	if !ok {
@@ -106,12 +105,12 @@ func (k *keyCalls) decodeCAS(c call, values *jsonvalue.Names) (in register.In, o
 	if !c.failed() {
 		return in, register.Out{OK: true}, true, nil
 	}
-	if seen, ok := jsonvalue.Third(c.out); ok && k.o.FailedCAS != FailedDrop {
-		out.V = values.NumberOf(seen)
-		return in, out, true, nil
-	}
+	proof := failedcas.Rule(k.o.FailedCAS).Read(c.Complete, c.in, c.out)
 	out.V = register.Opaque
-	return in, out, k.o.FailedCAS == FailedMismatch || k.o.FailedCAS == "" && c.Complete.Unmet(), nil
+	if proof.Found != nil {
+		out.V = values.NumberOf(proof.Found)
+	}
+	return in, out, proof.Mismatch, nil
 }
 
 // relaxCAS turns a successful cas into a write of its new value.

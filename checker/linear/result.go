@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/capstan-dev/capstan/internal/number"
-
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/failedcas"
+	"github.com/capstan-dev/capstan/internal/number"
 )
 
 // resultData holds the figures in the field Data of the result.
@@ -108,6 +108,9 @@ func (l *linear) result(stop *atomic.Bool, h *history.History, t *history.Table,
 		res.Reason += "; a linearization of each key was verified"
 	}
 	res.Notes = d.writeNotes()
+	if l.kind.name == "cas-register" {
+		res.Notes = append(res.Notes, failedcas.Rule(l.o.FailedCAS).Notes(h)...)
+	}
 	var err error
 	if res.Data, err = json.Marshal(d); err != nil {
 		return res, errors.Join(errors.New("encode figures"), err)

@@ -25,7 +25,7 @@ const module = "github.com/capstan-dev/capstan"
 // contain it.
 var layers = [][]string{
 	{"history", "internal/chance", "internal/clientpod", "internal/jsonvalue", "internal/memory", "internal/number", "internal/output", "internal/suggest", "internal/task", "internal/testneeds", "internal/words", "reports/internal/junit"},
-	{"internal/search"},
+	{"internal/search", "internal/failedcas"},
 	{"linearize/internal"},
 	{"linearize"},
 	{"checker/phase", "checker/operations", "checker/isolation", "checker/internal/versions", "internal/attribution", "internal/settled", "internal/testbrowser"},

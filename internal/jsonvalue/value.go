@@ -167,11 +167,3 @@ func Elements(v json.RawMessage, f func(json.RawMessage)) (ok bool) {
 	}
 	return true
 }
-
-// Third returns the last element of a list of three. A failed cas reports the value that it
-// found in this way: [old, new, found].
-func Third(list json.RawMessage) (last json.RawMessage, ok bool) {
-	n := 0
-	Elements(list, func(v json.RawMessage) { last, n = v, n+1 })
-	return last, n == 3
-}

@@ -1,0 +1,99 @@
+package consistency
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// shrinkUnordered returns few steps that have no sequential order, for steps that have none.
+// It leaves out ever smaller parts, the last ones first.
+func shrinkUnordered(ctx context.Context, steps []step, init []int32, memory int64) []step {
+	const mostProbes = 2000
+	kept, probes := positions(len(steps)), 0
+	for size := (len(kept) + 1) / 2; size > 0; size /= 2 {
+		for end := len(kept); end > 0 && probes < mostProbes && ctx.Err() == nil; end -= size {
+			fewer := slices.Concat(kept[:max(end-size, 0)], kept[end:])
+			if len(fewer) == 0 {
+				continue
+			}
+			probes++
+			part := withSources(steps, fewer)
+			_, err := newInterleaving(part, init).attempt(ctx, part[len(part)-1].Call-part[0].Call, briefPatience, memory)
+			if errors.Is(err, errNoOrder) {
+				kept = fewer
+			}
+		}
+	}
+	return withSources(steps, kept)
+}
+
+// withSources returns the kept steps, and all writes that one of them can have seen. These
+// writes lose their own conditions. So the result has an order if all steps have one.
+func withSources(steps []step, kept []int32) []step {
+	type session struct{ process, key int32 }
+	replaced, next := make([]int32, len(steps)), map[session]int32{}
+	for i, o := range slices.Backward(steps) {
+		replaced[i] = int32(len(steps))
+		if o.Set == None || o.Crashed {
+			continue
+		}
+		if later, some := next[session{o.Process, o.Key}]; some {
+			replaced[i] = later
+		}
+		next[session{o.Process, o.Key}] = int32(i)
+	}
+	isKept := make([]bool, len(steps))
+	readers := map[keyValue][]int32{} // under None: those that accept many values
+	for _, i := range kept {
+		isKept[i] = true
+		if o := &steps[i]; o.unequal {
+			readers[keyValue{o.Key, None}] = append(readers[keyValue{o.Key, None}], i)
+		} else if o.See != None {
+			readers[keyValue{o.Key, o.See}] = append(readers[keyValue{o.Key, o.See}], i)
+		}
+	}
+	var part []step
+	for i, w := range steps {
+		canSee := func(r int32) bool {
+			o := &steps[r]
+			hidden := o.Process == w.Process && (replaced[i] < r || int32(i) > r && !o.Crashed)
+			return o.accepts(w.Set) && !hidden
+		}
+		seenBy := func(value int32) bool { return slices.ContainsFunc(readers[keyValue{w.Key, value}], canSee) }
+		if isKept[i] {
+			part = append(part, w)
+		} else if w.Set != None && (seenBy(w.Set) || seenBy(None)) {
+			w.See = None
+			part = append(part, w)
+		}
+	}
+	return part
+}
+
+// withoutOrder returns the violation of steps that have no order, with a trace that only
+// serves to describe them.
+func withoutOrder(steps []step) (*trace, violation) {
+	const mostNamed = 24
+	t := &trace{}
+	var told []string // by process
+	processes := numbering[int32]{}
+	for i, o := range steps {
+		t.ops = append(t.ops, o.Op)
+		if i >= mostNamed {
+			continue
+		}
+		if p, isNew := processes.of(o.Process); isNew {
+			told = append(told, fmt.Sprintf("{%d}", i))
+		} else {
+			told[p] += fmt.Sprintf(", then its {.%d}", i)
+		}
+	}
+	if len(steps) > mostNamed {
+		told = append(told, fmt.Sprintf("and %d more", len(steps)-mostNamed))
+	}
+	return t, newViolation(Sequential, int32(len(steps)-1), positions(len(steps)),
+		"%s. No order of these operations explains their results, and they cannot have seen any other write", strings.Join(told, "; "))
+}
