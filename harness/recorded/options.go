@@ -125,6 +125,13 @@ func (o *Options) Validate() error {
 // checkUse returns an error if an option has no meaning for a model.
 func (o Options) checkUse(model string) error {
 	registers, transactions := []string{"register", "cas-register"}, []string{txn.RWRegister}
+	var linearizable []string
+	checked := model
+	if o.Consistency == "" || o.Consistency == consistency.Linearizable {
+		linearizable = linear.Models()
+	} else if slices.Contains(linear.Models(), model) {
+		checked = "--consistency " + o.Consistency
+	}
 	for _, option := range []struct {
 		flag   string
 		given  bool
@@ -140,13 +147,20 @@ func (o Options) checkUse(model string) error {
 		{"sequential-keys", o.Registers.Sequential, transactions},
 		{"linearizable-keys", o.Registers.Linearizable, transactions},
 		{"version-orders", o.Registers.Orders != nil, transactions},
+		{"shrink", o.Shrink, []string{txn.ListAppend, txn.RWRegister, txn.SetAdd}},
+		{"without", len(o.Without) > 0, linearizable},
+		{"certificate", o.Certificates != nil, linearizable},
 	} {
 		if !option.given || slices.Contains(option.models, model) {
 			continue
 		}
 		users := strings.Join(option.models, " and ")
-		if option.flag == "init" {
+		switch option.flag {
+		case "init":
 			users = "registers, sets, lists, queues and counters"
+		case "without", "certificate":
+			return fmt.Errorf("--%s is for checks of linearizability, not for %s; use --model txn for transactions, and --model grow-set for sets",
+				option.flag, checked)
 		}
 		return fmt.Errorf("--%s is for %s, not for %s", option.flag, users, model)
 	}
@@ -192,7 +206,7 @@ func (o Options) staleness() staleness.Options {
 // The method models returns the options for the consistency models that are
 // weaker than linearizability.
 func (o Options) models() consistency.Options {
-	return consistency.Options{Init: json.RawMessage(o.Init), IgnoreNilReads: o.nilMatchesAny(), IgnoreFailedCAS: o.FailedCAS == linear.FailedDrop, Memory: o.Memory}
+	return consistency.Options{Init: json.RawMessage(o.Init), IgnoreNilReads: o.nilMatchesAny(), FailedCAS: o.FailedCAS, Memory: o.Memory}
 }
 
 // checker returns the checker of a model.

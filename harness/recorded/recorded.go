@@ -17,6 +17,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/txn"
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/failedcas"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
 	"github.com/capstan-dev/capstan/internal/number"
 	"github.com/capstan-dev/capstan/reports"
@@ -74,6 +75,7 @@ func Check(ctx context.Context, f *history.File, o Options) (res reports.Results
 	}
 	if isolationKind(m.Name) {
 		o.Model = m.Name
+		r := readingOf(o, m, h)
 		o, h, err := o.begin(m, h)
 		if err != nil {
 			return unjudgedResult(path, readErr, err)
@@ -82,13 +84,12 @@ func Check(ctx context.Context, f *history.File, o Options) (res reports.Results
 		if err != nil {
 			readErr = errors.Join(readErr, history.InFile(path, err))
 		}
-		res, err := o.judgeLog(ctx, path, l, readErr)
-		return o.askAborted(f, res, err)
+		return o.checkLog(ctx, r, path, l, readErr)
 	}
 	if h.Unowned && m.needsProcesses(o.Consistency) {
 		return unjudgedResult(path, readErr, fmt.Errorf("not all operations name their process, and %s is about what each process did", cmp.Or(o.Consistency, m.Name)))
 	}
-	return o.judgeOperations(ctx, path, m, h, t, readErr)
+	return readingOf(o, m, h).checkOperations(ctx, path, readErr)
 }
 
 // Unread returns the result for a file that cannot be judged.
@@ -99,10 +100,17 @@ func Unread(path string, why error) reports.Results {
 // unjudgedResult returns the result for a file that was read but cannot be
 // judged.
 func unjudgedResult(path string, readErr, err error) (reports.Results, error) {
-	if err = history.InFile(path, err); !strings.HasPrefix(err.Error(), path) {
-		err = fmt.Errorf("%s: %w", path, err)
-	}
+	err = inFile(path, err)
 	return Unread(path, err), errors.Join(readErr, err)
+}
+
+// inFile returns an error that begins with the name of the file.
+func inFile(path string, err error) error {
+	err = history.InFile(path, err)
+	if !strings.HasPrefix(err.Error(), path) {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return err
 }
 
 // needsProcesses returns true if a check must know the process of each
@@ -114,51 +122,32 @@ func (m Model) needsProcesses(level string) bool {
 	return m.Name != txn.ClosedPredicate && level != "" && level != consistency.Linearizable
 }
 
-// judgeOperations checks operations against a model, and then makes all
-// possible measurements. t has the calls of h, or is nil if the events do not form calls.
-func (o Options) judgeOperations(ctx context.Context, path string, m Model, h *history.History, t *history.Table, readErr error) (reports.Results, error) {
-	if err := o.checkUse(m.Name); err != nil {
+// checkOperations judges the operations of a file, and then makes all possible measurements.
+func (r reading) checkOperations(ctx context.Context, path string, readErr error) (reports.Results, error) {
+	if err := r.o.checkUse(r.m.Name); err != nil {
 		return unjudgedResult(path, readErr, err)
-	}
-	recorded := h
-	o, h, err := o.begin(m, h)
-	if err != nil {
-		return unjudgedResult(path, readErr, err)
-	}
-	recorded.Clients = h.Clients // begin may have added one
-	if h != recorded {
-		t, _ = h.Seal() // the check itself reports an error
-	}
-	c, err := o.checker(m)
-	if err != nil {
-		return unjudgedResult(path, readErr, err)
-	}
-	if history.KeysGuessed(h) && !slices.ContainsFunc(jointModels(), func(joint Model) bool { return joint.Name == m.Name }) {
-		o.note("%s: all values are pairs, so the first part of each one counts as the key", path)
 	}
 	began := time.Now()
-	limit, cancel := context.WithTimeout(ctx, o.Timeout)
+	limit, cancel := context.WithTimeout(ctx, r.o.Timeout)
 	defer cancel()
-	results := []checker.Result{checker.Run(limit, c, h)}
-	if bad := results[0].Malformed; bad != nil {
-		return unjudgedResult(path, readErr, bad)
+	j, err := r.judge(limit)
+	if j != nil && history.KeysGuessed(j.h) && !slices.ContainsFunc(jointModels(), func(joint Model) bool { return joint.Name == r.m.Name }) {
+		r.o.note("%s: all values are pairs, so the first part of each one counts as the key", path)
 	}
-	nameLines(results[0].Anomalies, h)
-	if t != nil {
-		if err := o.ask(limit, m, h, t, results[0]); err != nil {
-			return unjudgedResult(path, readErr, err)
-		}
+	if err == nil && j.t != nil {
+		err = j.ignoredElement()
 	}
-	if results[0].Verdict == checker.Invalid && !o.knowsBeginning() && strings.HasSuffix(m.Name, "register") {
-		o.note("%s: capstan assumes that each register began without a value; otherwise name the value with --init VALUE", path)
+	if err == nil {
+		j, err = j.settle(ctx, path, operationQuestions())
 	}
-	if m.Name == "set" && o.Model == "" && o.Consistency == "" && (results[0].Verdict == checker.Unknown || strings.Contains(results[0].Reason, "stale")) {
-		o.note("%s: model set judges only the last reads; --model grow-set requires that every read is linearizable", path)
+	if err != nil {
+		return unjudgedResult(path, readErr, err)
 	}
-	if n := o.ignoredReads(m, t); n > 0 {
-		o.note("%s: ignored %s of nil; --nil absent also checks such reads", path, number.Of(n, "read"))
-	}
-	res := reports.Summarize(append(results, incompleteResult(readErr, len(recorded.Events))...), recorded)
+	r.events().Clients = j.h.Clients // begin may have added one
+	nameLines(j.result.Anomalies, j.h)
+	j.noteAssumptions(path)
+	o, recorded := j.begun, j.events()
+	res := reports.Summarize(append([]checker.Result{j.result}, incompleteResult(readErr, len(recorded.Events))...), r.events())
 	// The measurements have their own time limit, because the check may have
 	// used all its time.
 	limit, cancel = context.WithTimeout(ctx, o.Timeout)
@@ -166,11 +155,30 @@ func (o Options) judgeOperations(ctx context.Context, path string, m Model, h *h
 	if !o.VerdictOnly {
 		harness.Measure(limit, &res, recorded, o.staleness())
 	}
-	if h == recorded { // the weaker models do not know that the initial values came first
-		harness.Classify(limit, &res, h, o.models())
+	if j.h == recorded { // the weaker models do not know that the initial values came first
+		harness.Classify(limit, &res, recorded, o.models())
 	}
-	res.File, res.Model, res.Checked = path, m.Name, time.Since(began)
+	res.File, res.Model, res.Checked = path, j.m.Name, time.Since(began)
 	return res, readErr
+}
+
+// noteAssumptions says what the check has taken for granted, or has left out.
+func (j *judgement) noteAssumptions(path string) {
+	o, model := j.begun, j.m.Name
+	if j.invalid() && !o.knowsBeginning() && strings.HasSuffix(model, "register") {
+		o.note("%s: capstan assumes that each register began without a value; otherwise name the value with --init VALUE", path)
+	}
+	if model == "set" && o.Model == "" && o.Consistency == "" && (j.result.Verdict == checker.Unknown || strings.Contains(j.result.Reason, "stale")) {
+		o.note("%s: model set judges only the last reads; --model grow-set requires that every read is linearizable", path)
+	}
+	if n := o.ignoredReads(j.m, j.t); n > 0 {
+		o.note("%s: ignored %s of nil; --nil absent also checks such reads", path, number.Of(n, "read"))
+	}
+	if model == "cas-register" {
+		for _, note := range failedcas.Rule(o.FailedCAS).Notes(j.h) {
+			o.note("%s: %s", path, note)
+		}
+	}
 }
 
 // nameLines adds the lines in the file to each anomaly, so that users find its
