@@ -19,14 +19,16 @@ import (
 	"github.com/capstan-dev/capstan/checker/consistency"
 	"github.com/capstan-dev/capstan/checker/isolation"
 	"github.com/capstan-dev/capstan/checker/linear"
-	"github.com/capstan-dev/capstan/harness"
-	"github.com/capstan-dev/capstan/harness/catalog"
 	"github.com/capstan-dev/capstan/harness/recorded"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/etcdreport"
+	"github.com/capstan-dev/capstan/internal/memory"
+	"github.com/capstan-dev/capstan/internal/words"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 )
+
+const defaultCheckTimeout = 2 * time.Minute
 
 func (a *app) checkCommand() *cobra.Command {
 	var o recorded.Options
@@ -44,8 +46,8 @@ A file has one record for each event, or one for each call with its start and en
 'capstan schema history' has the fields. The file may be packed with gzip. "-" stands
 for standard input. A folder is a run directory, or a report of etcd's robustness tests.
 
-Without --model, capstan checks a run directory as its workload requires. For any
-other history, it derives the model from the operations.`,
+Without --model, capstan checks a run directory as its workload requires, or as
+--consistency says. For any other history, it derives the model from the operations.`,
 		Example: `  capstan check runs/20261122T140311-sim-async-register
   capstan check history.edn --model cas-register --init 0
   capstan check --model set *.edn
@@ -57,7 +59,7 @@ other history, it derives the model from the operations.`,
 			if err := f.parse(&o); err != nil {
 				return usage("%w", err)
 			}
-			if err := checkEtcdFlags(cmd.LocalFlags(), args); err != nil {
+			if err := checkFolderFlags(cmd.LocalFlags(), args); err != nil {
 				return err
 			}
 			if report != "" {
@@ -78,7 +80,7 @@ other history, it derives the model from the operations.`,
 	cmd.Flags().BoolVar(&o.NegativeBalances, "negative-balances", false, "bank: accounts may be below zero")
 	cmd.Flags().BoolVar(&o.NoDuplicates, "no-duplicates", false, "total-queue: no element may come out more often than it was enqueued")
 	cmd.Flags().StringVar(&certificate, "certificate", "", "write the linearization of each key to `FILE`, for 'capstan verify'")
-	cmd.Flags().DurationVar(&o.Timeout, "timeout", 2*time.Minute, "time limit for the check of each file; if the time runs out, the verdict is unknown")
+	cmd.Flags().DurationVar(&o.Timeout, "timeout", defaultCheckTimeout, "time limit for the check of each file; if the time runs out, the verdict is unknown")
 	cmd.Flags().StringVar(&f.memory, "memory", "4GiB", "memory limit of the check, not counting the history itself; if the check needs more, the verdict is unknown")
 	cmd.Flags().StringVar(&report, "report", "", "write a run directory `DIR` with report.html, results.json and junit.xml")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object per file, each on its own line")
@@ -117,6 +119,9 @@ func (t textFlags) parse(o *recorded.Options) (err error) {
 	if o.Memory, err = plan.ParseSize(t.memory); err != nil {
 		return fmt.Errorf("--memory: %w", err)
 	}
+	if room := memory.UnderRlimit(); room > 0 { // beyond this limit, the process would die
+		o.Memory = min(o.Memory, room/3)
+	}
 	if t.orders != "" {
 		if o.Registers.Orders, err = recorded.ReadVersionOrders(t.orders); err != nil {
 			return err
@@ -146,7 +151,7 @@ func (a *app) check(files []string, o recorded.Options, report string, asJSON bo
 		_, run := runDirOf(f)
 		return run || f == history.Stdin
 	})
-	if err := checkSeparate(others, o.Ignore...); err != nil {
+	if err := checkSeparate(a.stop, others, o.Timeout, o.Ignore...); err != nil {
 		return withCode(exitData, err)
 	}
 	for _, f := range files {
@@ -165,10 +170,10 @@ func (a *app) check(files []string, o recorded.Options, report string, asJSON bo
 			}
 			fmt.Fprintf(a.out, "%s\n", b)
 		} else {
-			fmt.Fprintf(a.out, "%s\t%s\t%s\n", oneLine(f), res.Verdict, oneLine(res.Reason))
+			fmt.Fprintf(a.out, "%s\t%s\t%s\n", words.Name(f), res.Verdict, oneLine(res.Reason))
 			for _, c := range res.Required {
 				if c.Verdict != checker.Valid {
-					fmt.Fprintf(a.err, "note: %s: missed requirement: %s\n", oneLine(f), oneLine(c.Reason))
+					fmt.Fprintf(a.err, "note: %s: missed requirement: %s\n", words.Name(f), oneLine(c.Reason))
 				}
 			}
 		}
@@ -229,28 +234,35 @@ func (a *app) checkFile(path string, o recorded.Options, report string) (res rep
 	p := a.err.followRun("checking " + path + ": ")
 	defer p.close()
 	dir, isRun := runDirOf(path)
-	if isRun && o.Model == "" {
-		run, err := catalog.All().Judge(a.stop, dir, harness.Limits{Timeout: o.Timeout, Memory: o.Memory, Step: p.Step})
-		run.Results.File = path
-		return run.Results, false, err
-	}
-	if etcdreport.Is(path) {
+	if !isRun && etcdreport.Is(path) {
 		res, err = etcdreport.Check(a.stop, path, o.Timeout, o.Memory)
 		return res, false, err
 	}
-	f, err := history.OpenFile(path)
+	o.Note = func(s string) { fmt.Fprintf(a.err, "note: %s\n", words.Line(s)) }
+	if isRun && o.Model == "" {
+		res, err = a.checkRun(dir, o, p.Step)
+		res.File = path
+		return res, false, err
+	}
+	if info, err := plan.Dir(dir).ReadInfo(); err == nil && info.Recorded != nil {
+		o.Note(fmt.Sprintf("%s: this check does not repeat earlier options; the report was made by: %s", words.Name(dir), oneLine(info.Command)))
+	}
+	return a.checkHistory(path, o, report, p.Step)
+}
+
+func (a *app) checkHistory(path string, o recorded.Options, report string, step func(string)) (res reports.Results, reported bool, err error) {
+	f, err := openHistory(a.stop, path, o.Timeout, o.Timeout == defaultCheckTimeout)
+	if errors.Is(err, errOpenTimeout) {
+		return recorded.Unread(path, err), false, nil
+	}
 	if err != nil {
 		return recorded.Unread(path, err), false, err
 	}
 	defer f.Close()
-	o.Note = func(s string) { fmt.Fprintf(a.err, "note: %s\n", s) }
-	if info, err := plan.Dir(dir).ReadInfo(); err == nil && info.Recorded != nil {
-		o.Note(fmt.Sprintf("%s: this check does not repeat earlier options; the report was made by: %s", oneLine(dir), oneLine(info.Command)))
-	}
 	if report != "" {
 		o = o.ForReport()
 	}
-	p.Step("judging the history")
+	step("judging the history")
 	res, err = recorded.Check(a.stop, f, o)
 	if report == "" || len(res.Checks) == 0 {
 		return res, false, err

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,14 +24,14 @@ type logged struct {
 // checkSeparate returns an error if several files are probably one history: the logs of
 // single clients, or of clients that worked at the same time. Judged alone, each of them
 // could look wrong, or right. Fields in ignore are treated as missing.
-func checkSeparate(files []string, ignore ...string) error {
+func checkSeparate(ctx context.Context, files []string, timeout time.Duration, ignore ...string) error {
 	if len(files) < 2 {
 		return nil
 	}
 	seen := map[string]bool{}
 	var all []logged
 	for _, path := range files {
-		l, ok := readLogged(path, ignore)
+		l, ok := readLogged(ctx, path, timeout, ignore)
 		if !ok {
 			return nil
 		}
@@ -62,8 +63,13 @@ func checkSeparate(files []string, ignore ...string) error {
 }
 
 // readLogged reads a file. ok is false if the file has no calls, or an error.
-func readLogged(path string, ignore []string) (l logged, ok bool) {
-	h, format, err := history.Open(path, ignore...)
+func readLogged(ctx context.Context, path string, timeout time.Duration, ignore []string) (l logged, ok bool) {
+	f, err := openHistory(ctx, path, timeout, false)
+	if err != nil {
+		return l, false
+	}
+	defer f.Close()
+	h, format, err := f.Read(ignore...)
 	if err != nil || len(h.Events) == 0 {
 		return l, false
 	}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 )
 
 // TestSeparate checks that the logs of clients are not taken for separate histories.
@@ -27,7 +28,7 @@ func TestSeparate(t *testing.T) {
 		files []string
 		want  bool
 	}{{[]string{p, q}, false}, {[]string{p, later}, false}, {[]string{p, two}, false}, {[]string{two, later}, true}, {[]string{p, again}, true}, {[]string{p, other}, true}, {[]string{p}, true}} {
-		if err := checkSeparate(c.files); (err == nil) != c.want {
+		if err := checkSeparate(t.Context(), c.files, time.Minute); (err == nil) != c.want {
 			t.Errorf("%v: %v", c.files, err)
 		}
 	}

@@ -20,7 +20,7 @@ import (
 func fillers() map[string]string {
 	return map[string]string{
 		"register": "write", "cas-register": "write", "number": "write", "kv": "put",
-		"set": "add", "set-full": "add", "grow-set": "add", "add-remove-set": "add", "list": "append",
+		"set": "add", "set-full": "add", "broadcast": "add", "grow-set": "add", "add-remove-set": "add", "list": "append",
 		"fifo-queue": "enqueue", "unordered-queue": "enqueue", "total-queue": "enqueue", "stack": "push", "priority-queue": "insert",
 		"counter": "add", "g-counter": "add", "pn-counter": "add", "add-and-get": "add",
 		txn.ListAppend: "append", txn.SetAdd: "add", "txn": "append",

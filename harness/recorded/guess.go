@@ -93,7 +93,7 @@ func guessModel(s *operations.Survey) (Model, error) {
 	case 0:
 		return Model{}, fmt.Errorf("no model is known to go with these operations: %s; say which it is with --model, or give them other names with --rename OLD=NEW%s", s, modelsByOperation(s, all))
 	}
-	return Model{}, fmt.Errorf("several models go with these operations: %s; say which it is with --model: %s", s, namesOf(fit))
+	return Model{}, &severalModels{fmt.Sprintf(": %s", s), modelNames(fit)}
 }
 
 // modelsByOperation returns a text that lists each operation with the models
@@ -135,13 +135,7 @@ func mistypedOperation(h *history.History, s *operations.Survey) error {
 	return nil
 }
 
-func namesOf(all []Model) string {
-	var names []string
-	for _, m := range all {
-		names = append(names, m.Name)
-	}
-	return strings.Join(names, ", ")
-}
+func namesOf(all []Model) string { return strings.Join(modelNames(all), ", ") }
 
 // ResolveModel returns the model that Options name, or else the model that fits
 // the history. ResolveModel also renames the operations to the names that the
@@ -176,7 +170,7 @@ func (o Options) ResolveModel(h *history.History) (Model, error) {
 		return m, m.suggestOthers(err, s)
 	}
 	if o.Model == "" && m.Name == "mutex" && acquiredAgain(h) {
-		return m, errors.New("several models go with these operations, and a process acquired a lock that it had; say which it is with --model: mutex, reentrant-mutex")
+		return m, &severalModels{", and a process acquired a lock that it had", []string{"mutex", "reentrant-mutex"}}
 	}
 	return m, nil
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/checker"
+	"github.com/capstan-dev/capstan/checker/linear"
 	"github.com/capstan-dev/capstan/harness/recorded"
 	"github.com/capstan-dev/capstan/history"
 )
@@ -71,13 +72,13 @@ func writeRegisters(t testing.TB, format string, calls int) string {
 	return path
 }
 
-func checkValid(t testing.TB, path string) {
+func checkValid(t testing.TB, path string, without ...string) {
 	f, err := history.OpenFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	res, err := recorded.Check(t.Context(), f, recorded.Options{Timeout: time.Hour, VerdictOnly: true})
+	res, err := recorded.Check(t.Context(), f, recorded.Options{Timeout: time.Hour, VerdictOnly: true, Without: without})
 	if err != nil || res.Verdict != checker.Valid {
 		t.Fatalf("got %v, %s and %v", res.Verdict, res.Reason, err)
 	}
@@ -89,12 +90,20 @@ func TestRegistersLeaveLittleGarbage(t *testing.T) {
 	const calls = 200_000
 	for format, most := range map[string]uint64{"json": 310, "edn": 310, "csv": 420} {
 		path := writeRegisters(t, format, calls)
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		checkValid(t, path)
-		runtime.ReadMemStats(&after)
-		if each := (after.TotalAlloc - before.TotalAlloc) / calls; each > most {
+		allocated := func(without ...string) uint64 {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			checkValid(t, path, without...)
+			runtime.ReadMemStats(&after)
+			return after.TotalAlloc - before.TotalAlloc
+		}
+		own := allocated(linear.StepSecond)
+		if each := own / calls; each > most {
 			t.Errorf("%s: allocated %d bytes for each call, want at most %d", format, each, most)
+		}
+		const porcupine = 20 << 20 // its budget does not grow with the history
+		if format == "json" && allocated() > own+porcupine {
+			t.Errorf("porcupine allocated more than %d MiB", porcupine>>20)
 		}
 	}
 }

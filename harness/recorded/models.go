@@ -156,9 +156,11 @@ func jointModels() []Model {
 }
 
 // Names returns the names that `capstan check --model` accepts.
-func Names() []string {
+func Names() []string { return modelNames(Models()) }
+
+func modelNames(all []Model) []string {
 	var names []string
-	for _, m := range Models() {
+	for _, m := range all {
 		names = append(names, m.Name)
 	}
 	return names

@@ -52,9 +52,8 @@ func versionOrders(r io.Reader) (map[string][]string, error) {
 	d, orders := json.NewDecoder(bytes.NewReader(b)), map[string][]string{}
 	_, err = d.Token()
 	for err == nil && d.More() {
-		err = addOrder(orders, d)
-		if err != nil {
-			err = fmt.Errorf("line %d: %w", 1+bytes.Count(b[:d.InputOffset()], []byte("\n")), err)
+		if err := addOrder(orders, d); err != nil {
+			return nil, fmt.Errorf("%w (line %d)", err, 1+bytes.Count(b[:d.InputOffset()], []byte("\n")))
 		}
 	}
 	return orders, err

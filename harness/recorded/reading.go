@@ -105,6 +105,8 @@ type doubt struct {
 	// like "with --init '0'".
 	other  *reading
 	answer string
+	// farFetched means that the doubt counts only if the other reading can be decided.
+	farFetched bool
 }
 
 func (d doubt) asError(text string) error {
@@ -152,6 +154,9 @@ func (j *judgement) explore(ctx context.Context, questions []question) (o outcom
 			}
 			d.other.o.Certificates = nil
 			other, err := d.other.judge(ctx)
+			if d.farFetched && (err != nil || other.result.Verdict == checker.Unknown) {
+				continue
+			}
 			if err != nil {
 				return o, false
 			}

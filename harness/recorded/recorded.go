@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -52,7 +53,12 @@ func Check(ctx context.Context, f *history.File, o Options) (res reports.Results
 	o.kept.keep(f, h)
 	collectAfterReading(h)
 	o.noteOrder(path, h.Sorted)
-	defer func() { o.nameClients(&res, err, h.Clients) }()
+	o.noteRenames(path, h)
+	defer func() {
+		if h.Events != nil {
+			o.nameClients(&res, err, h.Clients)
+		}
+	}()
 	if !slices.ContainsFunc(h.Events, func(e history.Event) bool { return e.Process >= 0 }) {
 		return Unread(path, errors.New("the history has no operation of a client")), readErr
 	}
@@ -65,6 +71,10 @@ func Check(ctx context.Context, f *history.File, o Options) (res reports.Results
 	}
 	if err != nil && bad == nil && !errors.As(err, new(*history.MalformedError)) && !slices.ContainsFunc(h.Events, func(e history.Event) bool { return e.Process >= 0 && e.Kind == history.OK }) {
 		return Unread(path, errors.New("the history has no acknowledged (ok) operation")), readErr
+	}
+	if several := new(severalModels); errors.As(err, &several) {
+		h.Events, h.Table = nil, nil // each model reads the file again
+		return o.checkEach(ctx, f, several, err)
 	}
 	if err != nil {
 		return unjudgedResult(path, readErr, err)
@@ -248,6 +258,15 @@ func (o Options) noteKeys(path string, keys []string) {
 		if bare := strings.Trim(key, `"`); isText(key) && others[bare] {
 			o.note("%s: the keys %s and %s are different, because one is a number and the other one is a text", path, bare, key)
 			return
+		}
+	}
+}
+
+// noteRenames reports the new names that no operation has got.
+func (o Options) noteRenames(path string, h *history.History) {
+	for _, old := range slices.Sorted(maps.Keys(o.Rename)) {
+		if !slices.ContainsFunc(h.Events, func(e history.Event) bool { return e.F == o.Rename[old] }) {
+			o.note("%s: --rename %s=%s: no operation has this name", path, old, o.Rename[old])
 		}
 	}
 }

@@ -58,6 +58,9 @@ func TestRefusals(t *testing.T) {
 		{registers, with(func(o *recorded.Options) { o.Registers.Orders = map[string][]string{`5`: {"1"}} }), ""},
 		{registers, with(func(o *recorded.Options) { o.Registers.Orders = map[string][]string{`"6"`: {"1"}} }), `--version-orders has the key "6", which no transaction uses`},
 		{registers, with(func(o *recorded.Options) { o.Registers.Orders = map[string][]string{`"5"`: {`"1"`}} }), `--version-orders has "1" for key "5", but the history has 1; want the same form`},
+		{registers, with(func(o *recorded.Options) { o.Registers.Orders = map[string][]string{`5`: {"1", "9"}} }), `has 9 for key 5, which no transaction wrote`},
+		{registers, with(func(o *recorded.Options) { o.Init, o.Registers.Orders = "9", map[string][]string{`5`: {"9", "1"}} }), ""},
+		{registers, with(func(o *recorded.Options) { o.Registers.Orders = map[string][]string{`5`: {"1"}, `"5"`: {"1"}} }), `key "5" has two orders`},
 		{registers, with(func(o *recorded.Options) { o.Init = "1" }), `T0 writes 1 to key "5", which is the initial value: reads of it are ambiguous`},
 	} {
 		o := c.o
@@ -76,7 +79,8 @@ func TestVersionOrders(t *testing.T) {
 	if _, err := recorded.ReadVersionOrders(file); err == nil {
 		t.Error("read a file that does not exist")
 	}
-	for text, want := range map[string]string{`{"5":[1, 2],"x":["a"]}`: `5: 1 2; "x": "a"`, `[1]`: "", `{"5":1}`: ""} {
+	for text, want := range map[string]string{`{"5":[1, 2],"x":["a"]}`: `5: 1 2; "x": "a"`, `[1]`: "", `{"5":1}`: "",
+		`null`: "", `{"5":[2,1],"5":[1,2]}`: "", `{"x":[1],"\"x\"":[2]}`: "", `{"5":[1],"5.0":[2]}`: ""} {
 		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}

@@ -169,12 +169,9 @@ func wasEmpty(_ context.Context, j *judgement) []doubt {
 		return nil
 	}
 	init := initOf(content)
-	other := j.withInit(init)
-	if _, _, err := other.o.begin(j.m, j.events()); err != nil { // the user could not give this answer either
-		return nil
-	}
-	return []doubt{{other: other, answer: "with this --init", question: fmt.Sprintf("nobody had %s what the first answers contain, "+
-		"so perhaps the store was not empty at first; if it was not, say so with --init '%s', else use %s", what, init, empty)}}
+	question := fmt.Sprintf("nobody had %s what the first answers contain, so perhaps the store was not empty at first; "+
+		"if it was not, say so with --init '%s', else use %s", what, init, empty)
+	return []doubt{{question: question, other: j.withInit(init), answer: "with this --init", farFetched: true}}
 }
 
 // initOf returns the value of --init that gives each key its content.
