@@ -73,6 +73,9 @@ type Anomaly struct {
 	// Cascade is true if the anomaly has an operation in common with an earlier
 	// anomaly. Such an anomaly may be only a consequence of the earlier one.
 	Cascade bool `json:"cascade,omitempty"`
+	// Picture is porcupine's page about a key that is not linearizable, in HTML.
+	// Other anomalies have none.
+	Picture []byte `json:"-"`
 }
 
 // Shortfall is one of the common reasons for the verdict Unknown.

@@ -280,6 +280,7 @@ func (p *page) loadFiles() error {
 // each kind. The other witnesses are hidden until the reader opens their list.
 func (p *page) collectWitnesses(r Run, windows []history.Window, ops *operationList) []witness {
 	all := witnesses(slices.Concat(r.Results.Checks, refutationResult(r.Results.Models)), windows, ops, staleReads(r.Results))
+	linkPorcupinePages(r.Dir, all)
 	for _, w := range all {
 		if w.IsFirst {
 			p.Witnesses = append(p.Witnesses, w)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/checker"
+	"github.com/capstan-dev/capstan/checker/consistency"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/attribution"
 	"github.com/capstan-dev/capstan/internal/words"
@@ -44,6 +45,7 @@ type witness struct {
 	Ticks      []tick
 	Bands      []band
 	Cycle      *cycle
+	Porcupine  string // the link to porcupine's picture, or empty
 	InFault    string // the fault during which the last operation began
 	Healed     string // the fault that was healed last, if none was in force
 	SinceHeal  time.Duration
@@ -94,6 +96,9 @@ func witnesses(checks []checker.Result, windows []history.Window, ops *operation
 			w := witness{Check: c.Name, Kind: showControls(a.Kind), Key: showControls(a.Key), Text: withoutTransactions(a.Text),
 				IsCascade: a.Cascade, IsFirst: !kinds[a.Kind], Cycle: cycles[n]}
 			kinds[a.Kind] = true
+			if c.Name == consistency.Linearizable {
+				w.Porcupine = porcupinePage(n)
+			}
 			w.Meaning = describeProblem(a.Kind, slices.ContainsFunc(a.Events, func(e int) bool {
 				_, found := slices.BinarySearch(stale, e)
 				return found

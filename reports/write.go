@@ -12,8 +12,8 @@ import (
 	"github.com/capstan-dev/capstan/plan"
 )
 
-// WriteAll writes results.json, junit.xml and report.html into the run
-// directory. Each file is replaced atomically. If a file that capstan did not
+// WriteAll writes results.json, junit.xml, report.html and porcupine's pictures into
+// the run directory. Each file is replaced atomically. If a file that capstan did not
 // write has one of these names, WriteAll writes nothing and returns an error.
 func WriteAll(r Run) error {
 	if err := output.CheckReports(string(r.Dir)); err != nil {
@@ -24,6 +24,9 @@ func WriteAll(r Run) error {
 		return err
 	}
 	if err := output.Write(r.Dir.Results(), output.Results, b); err != nil {
+		return fmt.Errorf("write report: %w", err)
+	}
+	if err := writePorcupinePages(r); err != nil {
 		return fmt.Errorf("write report: %w", err)
 	}
 	for _, f := range []struct {

@@ -84,7 +84,7 @@ func (in *Input) whereAndWhen(t *trace, i int32) string {
 		at = fmt.Sprintf("event %d", e.Index)
 	}
 	if e.Node != "" {
-		at = e.Node + ", " + at
+		at = words.Name(e.Node) + ", " + at
 	}
 	if o.Crashed {
 		at += ", never answered"

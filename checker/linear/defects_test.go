@@ -2,11 +2,11 @@ package linear
 
 import (
 	"strings"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
+	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
+	"github.com/capstan-dev/capstan/history"
 )
 
 // TestWrongDeciderGivesNoVerdict checks the guards against bugs in a special decider. The history
@@ -28,17 +28,26 @@ func TestWrongDeciderGivesNoVerdict(t *testing.T) {
 		want   spec.Outcome
 	}{
 		"found a linearization that does not hold": {func() finding { return finding{Outcome: spec.Legal, Order: []int32{1, 0}} }, spec.Undecided},
-		"decided illegal, porcupine legal":         {func() finding { return finding{Outcome: spec.Illegal} }, spec.Undecided},
-		"panicked: bug":                            {func() finding { panic("bug") }, spec.Legal},
+		"panicked: bug": {func() finding { panic("bug") }, spec.Legal},
 	} {
-		synctest.Test(t, func(t *testing.T) { // so that porcupine never runs out of time
-			x := object[int, int, int]{
-				calls: &keyCalls{}, model: model, ops: []spec.Op[int, int]{{Call: 1, Return: 3}, {Out: 1, Call: 2, Return: 4}},
-				special: func([]spec.Op[int, int], spec.Budget) finding { return c.decide() }, named: "special",
-			}
-			if d := x.decide(spec.Budget{Bytes: 1 << 20}, new(atomic.Int64)); d.outcome != c.want || !strings.Contains(d.why+d.specialWhy, says) {
-				t.Errorf("got %+v, want %v and %q", d, c.want, says)
-			}
-		})
+		x := object[int, int, int]{
+			calls: &keyCalls{}, model: model, ops: []spec.Op[int, int]{{Call: 1, Return: 3}, {Out: 1, Call: 2, Return: 4}},
+			special: func([]spec.Op[int, int], spec.Budget) finding { return c.decide() }, named: "special",
+		}
+		if d := x.decide(spec.Budget{Bytes: 1 << 20}); d.outcome != c.want || !strings.Contains(d.why+d.specialWhy, says) {
+			t.Errorf("got %+v, want %v and %q", d, c.want, says)
+		}
+	}
+
+	accuses := modelKind{open: func(k *keyCalls) (problem, error) {
+		return &object[int, int, int]{
+			calls: k, model: model, ops: []spec.Op[int, int]{{Call: 1, Return: 3}, {Out: 1, Call: 2, Return: 4}},
+			special: func([]spec.Op[int, int], spec.Budget) finding { return finding{Outcome: spec.Illegal} }, named: "special",
+		}, nil
+	}}
+	h := &history.History{Events: []history.Event{{Kind: history.Invoke, F: "next"}, {Index: 1, Kind: history.OK, F: "next"}}}
+	res := checker.Run(t.Context(), &linear{kind: accuses, o: Options{Memory: 1 << 20}}, h)
+	if want := "decided illegal, porcupine legal"; res.Verdict != checker.Unknown || !strings.Contains(res.Reason, want) {
+		t.Errorf("got %v: %s; want unknown and %q", res.Verdict, res.Reason, want)
 	}
 }

@@ -17,8 +17,9 @@
 // and other objects whose answers name versions, it is the judge of transactions. A
 // special decider accepts only histories that meet a condition, for example that no
 // value was written twice. Otherwise, a general search decides. This search can take exponential
-// time, so it has a budget. For small keys and for every witness, porcupine
-// gives a second opinion. If two deciders disagree, the verdict is unknown.
+// time, so it has a budget. porcupine gives a second opinion on every witness,
+// and on as many keys as it can in a fixed number of steps. If two deciders disagree,
+// the verdict is unknown.
 package linear
 
 import (
@@ -85,7 +86,7 @@ const (
 	StepTruncate = "truncate" // treat a crashed operation as completed when the first operation that saw its effect returned
 	StepSpecial  = "special"  // use the special decider for the kind of object
 	StepSearch   = "search"   // use the search, which can decide every kind of object
-	StepSecond   = "second"   // ask porcupine for a second opinion on small keys
+	StepSecond   = "second"   // ask porcupine for a second opinion on the keys
 )
 
 // Steps returns the names that Options.Without accepts.
@@ -201,10 +202,13 @@ func (l *linear) Check(ctx context.Context, h *history.History) (checker.Result,
 	if err != nil {
 		return checker.Result{}, err
 	}
-	r := &keyDecider{l: l, table: t, results: make([]keyResult, len(t.Keys)), second: new(atomic.Int64)}
+	r := &keyDecider{l: l, table: t, results: make([]keyResult, len(t.Keys))}
 	var done func()
 	r.stop, done = stopAfter(ctx, l.o.Timeout)
 	r.decideAll()
+	if !l.o.skipsStep(StepSecond) && !r.unreadable.Load() {
+		r.askPorcupine()
+	}
 	done()
 	if r.unreadable.Load() {
 		return checker.Result{}, l.firstDecodeError(t)
@@ -243,7 +247,6 @@ type keyDecider struct {
 	table   *history.Table
 	stop    *atomic.Bool
 	steps   int64
-	second  *atomic.Int64 // time spent on second opinions
 	results []keyResult
 
 	unreadable atomic.Bool // the values of some key cannot be decoded
@@ -254,15 +257,20 @@ type keyDecider struct {
 // decideAll decides all keys in rounds. In each round, every undecided key gets
 // a larger budget. So a hard key cannot use up the time of the other keys.
 func (r *keyDecider) decideAll() {
+	order := r.shortestFirst()
+	for _, r.steps = range [...]int64{firstSteps, 1 << 25, 0} {
+		r.decideKeys(order)
+		order = slices.DeleteFunc(order, func(i int) bool { return r.results[i].why != spec.OutOfSteps })
+	}
+}
+
+func (r *keyDecider) shortestFirst() []int {
 	order := make([]int, len(r.results))
 	for i := range order {
 		order[i] = i
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(r.table.Len(a), r.table.Len(b)) })
-	for _, r.steps = range [...]int64{firstSteps, 1 << 25, 0} {
-		r.decideKeys(order)
-		order = slices.DeleteFunc(order, func(i int) bool { return r.results[i].why != spec.OutOfSteps })
-	}
+	return order
 }
 
 func (r *keyDecider) decideKeys(order []int) {
@@ -310,7 +318,7 @@ func (r *keyDecider) decideKey(key int, memory int64, s *spare) (res keyResult) 
 		return res
 	}
 	memory -= int64(r.table.Len(key)) * callBytes
-	res.decision = p.decide(spec.Budget{Stop: r.stop, Bytes: memory, Steps: r.steps}, r.second)
+	res.decision = p.decide(spec.Budget{Stop: r.stop, Bytes: memory, Steps: r.steps})
 	if res.outcome == spec.Undecided {
 		res.reason = r.l.undecidedReason(res.why)
 		if res.specialWhy != "" {

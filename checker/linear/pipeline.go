@@ -2,8 +2,6 @@ package linear
 
 import (
 	"fmt"
-	"sync/atomic"
-	"time"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 	"github.com/capstan-dev/capstan/checker/internal/linear/wgl"
@@ -13,10 +11,12 @@ import (
 
 // problem is one key whose operations have been decoded.
 type problem interface {
-	// decide decides whether the key is linearizable. For some keys, porcupine
-	// gives a second opinion. decide adds the time for this second opinion to
-	// `second`.
-	decide(b spec.Budget, second *atomic.Int64) decision
+	// decide decides whether the key is linearizable.
+	decide(b spec.Budget) decision
+	// secondOpinion asks porcupine, and returns the steps that it used.
+	secondOpinion(b spec.Budget) (spec.Outcome, int64)
+	// draw returns porcupine's picture of an illegal key, or nil.
+	draw(b spec.Budget) []byte
 	// buildWitnesses returns up to `most` witnesses for an illegal key, the
 	// earliest violation first.
 	buildWitnesses(d decision, sc *timeline, b spec.Budget, most int) []*witness
@@ -76,6 +76,8 @@ type object[S, In, Out any] struct {
 	// The function `tell` explains a witness, and returns further operations to
 	// show with it. If `tell` has no explanation, it returns "".
 	tell func(*object[S, In, Out], *candidate[In, Out], describer, []shownOp) (string, []shownOp)
+	// state describes a state for porcupine's picture. If it is nil, see describeState.
+	state func(S) string
 }
 
 type preference[In, Out any] func([]spec.Op[In, Out]) func(op, due int32) int64
@@ -136,7 +138,7 @@ func (s preSteps) describe() []string {
 	return out
 }
 
-func (x *object[S, In, Out]) decide(b spec.Budget, second *atomic.Int64) decision {
+func (x *object[S, In, Out]) decide(b spec.Budget) decision {
 	d := decision{why: "all steps that could decide it are switched off"}
 	if x.special != nil && !x.calls.o.skipsStep(StepSpecial) {
 		d = x.verifyFinding(x.trySpecial(x.ops, b), x.named)
@@ -158,9 +160,6 @@ func (x *object[S, In, Out]) decide(b spec.Budget, second *atomic.Int64) decisio
 			}
 		}
 		d.specialWhy = passed
-	}
-	if d.outcome != spec.Undecided {
-		x.secondOpinion(&d, second)
 	}
 	return d
 }
@@ -230,27 +229,3 @@ func (x *object[S, In, Out]) decideBySearch(b spec.Budget) decision {
 }
 
 const searchName = "search"
-
-const (
-	secondOps = 40                    // maximum number of operations for which a key gets a second opinion
-	secondOne = 50 * time.Millisecond // time limit for one second opinion
-	secondAll = time.Second           // time limit for all second opinions
-	secondOp  = secondAll / 100_000   // the least time that counts for each operation
-)
-
-// secondOpinion asks porcupine to decide a small key again.
-func (x *object[S, In, Out]) secondOpinion(d *decision, spent *atomic.Int64) {
-	if x.calls.o.skipsStep(StepSecond) || len(x.ops) > secondOps || spent.Load() > int64(secondAll) {
-		return
-	}
-	began := time.Now()
-	second := spec.Porcupine(x.model, x.ops, secondOne)
-	spent.Add(int64(max(time.Since(began), time.Duration(len(x.ops))*secondOp)))
-	switch second {
-	case spec.Undecided:
-	case d.outcome:
-		d.seconded = true
-	default:
-		*d = decision{defect: true, why: fmt.Sprintf("defect: %s decided %v, porcupine %v", d.decider, d.outcome, second)}
-	}
-}

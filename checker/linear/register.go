@@ -45,7 +45,7 @@ func openRegister(withCAS bool) func(*keyCalls) (problem, error) {
 		}
 		n := values.Len()
 		x := &registerObject{
-			calls: k, model: register.Model(init), ops: ops, at: at, values: values, named: "zones",
+			calls: k, model: register.Model(init), ops: ops, at: at, values: values, named: "zones", state: values.Text,
 			special: func(ops []registerOp, b spec.Budget) spec.Finding[register.Out] {
 				f := k.spare.register.Decide(ops, init, n, b)
 				if f.Outcome == spec.Inapplicable { // the text of f.Why contains internal numbers of values

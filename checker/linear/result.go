@@ -127,8 +127,12 @@ func (d resultData) writeNotes() []string {
 	if d.Certified > 0 {
 		out = append(out, fmt.Sprintf("verified the linearizations of %s keys", number.Text(d.Certified)))
 	}
-	if d.Seconded > 0 {
-		out = append(out, fmt.Sprintf("porcupine came to the same verdict on %s small keys", number.Text(d.Seconded)))
+	if !slices.Contains(d.Without, StepSecond) {
+		note := fmt.Sprintf("porcupine came to the same verdict on %s of %s", number.Text(d.Seconded), number.Of(d.Keys, "key"))
+		if d.Seconded < d.Keys-len(d.Undecided) {
+			note += fmt.Sprintf("; its budget of %s steps did not reach for more", number.Text(keySteps))
+		}
+		out = append(out, note)
 	}
 	out = append(out, d.Preprocessing...)
 	const most = 5
@@ -188,9 +192,29 @@ func (l *linear) explainKeys(stop *atomic.Bool, h *history.History, t *history.T
 			r.outcome, r.reason = spec.Undecided, "defect: porcupine finds an order of the witness: "+ws[0].text
 			continue
 		}
+		for _, w := range ws {
+			w.of = p
+		}
 		all = append(all, ws...)
 	}
-	return earliestWitnesses(all)
+	all = earliestWitnesses(all)
+	drawWitnesses(all)
+	return all
+}
+
+// drawWitnesses adds porcupine's picture of the whole key to each witness. If the key is
+// too hard for porcupine, the picture has only the operations of the witness.
+func drawWitnesses(all []*witness) {
+	byKey := map[string][]byte{}
+	for _, w := range all {
+		if _, drawn := byKey[w.key]; !drawn {
+			byKey[w.key] = w.of.draw(spec.Budget{Steps: pictureSteps})
+		}
+		w.picture = byKey[w.key]
+		if w.picture == nil && w.confirmed {
+			w.picture = w.draw(spec.Budget{Steps: witnessSteps})
+		}
+	}
 }
 
 // conflictAt returns the time of the earliest conflict that the decider found.

@@ -23,6 +23,10 @@ type witness struct {
 	confirmed bool // porcupine also finds no legal order
 	disputed  bool // porcupine finds a legal order, so this package has a bug
 	cascade   bool // it shares an operation with an earlier witness of the key
+
+	of      problem                  // the whole key
+	draw    func(spec.Budget) []byte // returns porcupine's picture of the witness alone
+	picture []byte
 }
 
 // completedAt returns the time when the history became illegal.
@@ -155,8 +159,10 @@ func (x *object[S, In, Out]) buildWitness(s *shrinker[S, In, Out], sc *timeline)
 	}
 	t := newDescriber(sc.timeless, w.ops)
 	w.text = x.explanation(s, t, w)
-	second := spec.Porcupine(x.model, s.ops, 2*time.Second)
+	second, _ := spec.SecondOpinion(x.model, s.ops, spec.Budget{Steps: witnessSteps})
 	w.confirmed, w.disputed = second == spec.Illegal, second == spec.Legal
+	shown := slices.Clone(w.ops)
+	w.draw = func(b spec.Budget) []byte { return x.drawOps(s.ops, func(n int) shownOp { return shown[n] }, b) }
 	faults := t.describeFaults(sc.windows, w.culprit)
 	if faults == "" {
 		faults = t.describeFaultBetween(sc.windows, w)
@@ -236,7 +242,7 @@ func orNull(v json.RawMessage) json.RawMessage {
 }
 
 func (w *witness) anomaly() checker.Anomaly {
-	a := checker.Anomaly{Kind: "nonlinearizable", Key: w.key, Events: []int{}, Text: w.text, Cascade: w.cascade}
+	a := checker.Anomaly{Kind: "nonlinearizable", Key: w.key, Events: []int{}, Text: w.text, Cascade: w.cascade, Picture: w.picture}
 	for _, o := range w.ops {
 		a.Events = append(a.Events, o.pair.Invoke.Index)
 		// An operation may still run at the time when the violation is

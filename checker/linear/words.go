@@ -282,7 +282,7 @@ func (t describer) describeFaults(windows []history.Window, p history.Pair) stri
 			fmt.Fprintf(&s, "; its injection began at %s", t.seconds(f.Begin))
 		}
 		if side := f.Sides[p.Invoke.Node]; side != "" {
-			fmt.Fprintf(&s, "; %s was on its %s side", p.Invoke.Node, side)
+			fmt.Fprintf(&s, "; %s was on its %s side", words.Name(p.Invoke.Node), side)
 		}
 		s.WriteString(".")
 	}
