@@ -81,7 +81,7 @@ func TestModelsAreDocumented(t *testing.T) {
 			continue
 		}
 		for _, f := range m.form().Names() {
-			if !regexp.MustCompile("[`:]" + regexp.QuoteMeta(f) + "[` ]").Match(row) {
+			if !regexp.MustCompile("[`:]" + regexp.QuoteMeta(f) + "[` \\]]").Match(row) {
 				t.Errorf("docs/checking.md does not say that %s has %s: %s", m.Name, f, row)
 			}
 		}
