@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -41,6 +42,9 @@ port: 8080                      # at which the nodes answer
 compose: {{.Compose}}
 services: [{{.Services}}]       # remove those that are no nodes, like a proxy
 port: {{.Port}}                      # at which each node answers, inside its container
+{{- if .URL}}
+url: {{.URL}}
+{{- end}}
 {{- else if .Pods}}
 
 pods: {{printf "%q" .Pods}}    # in the context and namespace of kubectl; --context and --namespace choose others
@@ -60,6 +64,9 @@ endpoints: [{{.Addresses}}]
 {{- with .Requests}}
 {{- if .Setup}}
 setup: {{.Setup}}
+{{- end}}
+{{- if .Answers}}
+{{.Answers}}
 {{- else if not .Sure}}
 # fail: [409, 503]              # statuses that prove that nothing happened
 # unmet: 412                    # the status of a cas that found another value
@@ -76,12 +83,14 @@ register:                       # one section for each workload, see "capstan li
 // requests are the requests of a draft.
 type requests struct {
 	Setup, Read, Write, CAS string
+	// Answers has the fields that say what an answer means.
+	Answers string
 	// Web is true for HTTP. Sure is true if every system with this protocol has
 	// the operation cas, and all of its answers are clear.
 	Web, Sure bool
 }
 
-// requestsFor returns examples of requests in the protocol of a URL.
+// requestsFor returns examples of requests in the protocol of a URL, or for a known store.
 func requestsFor(scheme string) requests {
 	const table = "CREATE TABLE IF NOT EXISTS capstan_kv (id bigint PRIMARY KEY, value bigint)"
 	sql := requests{
@@ -100,6 +109,51 @@ func requestsFor(scheme string) requests {
 		return requests{
 			Read: "GET capstan:{key}", Write: "SET capstan:{key} {value}", Sure: true,
 			CAS: `EVAL "if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('set', KEYS[1], ARGV[2]) return 1 end return 0" 1 capstan:{key} {old} {new}`,
+		}
+	case "cql":
+		return requests{
+			Setup: `
+  - "CREATE KEYSPACE IF NOT EXISTS capstan WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}"
+  - CREATE TABLE IF NOT EXISTS capstan.kv (id bigint PRIMARY KEY, value bigint)`,
+			Read: "SELECT value FROM capstan.kv WHERE id = {key}", Write: "UPDATE capstan.kv SET value = {value} WHERE id = {key}",
+			CAS: "UPDATE capstan.kv SET value = {new} WHERE id = {key} IF value = {old}", Sure: true,
+		}
+	case "mongodb":
+		const update = `'{"update": "capstan_kv", "writeConcern": {"w": "majority"}, "updates": [`
+		return requests{
+			Read:    `'{"find": "capstan_kv", "filter": {"_id": {key}}, "$readPreference": {"mode": "nearest"}} -> cursor.firstBatch.0.v'`,
+			Write:   update + `{"q": {"_id": {key}}, "u": {"v": {value}}, "upsert": true}]}'`,
+			CAS:     update + `{"q": {"_id": {key}, "v": {old}}, "u": {"v": {new}}}]}'`,
+			Answers: "unmet: n=0\nfail: [code=10107, code=13435, code=13436]    # the node is not the primary", Sure: true,
+		}
+	case "zookeeper":
+		return requests{
+			Read: "get /capstan-{key} -> data", Write: "put /capstan-{key} {value}", Sure: true,
+			CAS: "['sync /', 'get /capstan-{key} -> now=data version=version', '{now} = {old}', 'set /capstan-{key} {new} {version}']",
+		}
+	case "nats":
+		const last = `'$JS.API.STREAM.MSG.GET.KV_capstan {"last_by_subj": "$KV.capstan.{key}"} -> `
+		return requests{
+			Setup: `'$JS.API.STREAM.CREATE.KV_capstan {"name": "KV_capstan", "subjects": ["$KV.capstan.>"], "num_replicas": 3}'`,
+			Read:  last + "message.data|base64'", Write: "$KV.capstan.{key} {value}",
+			CAS: "[" + last + "seq=message.seq now=message.data|base64', '{now} = {old}', " +
+				"'$KV.capstan.{key} Nats-Expected-Last-Subject-Sequence:{seq} {new}']",
+			Answers: "unmet: [error.err_code=10071, error.err_code=10164]", Sure: true,
+		}
+	case "etcd":
+		return requests{
+			Read:  `'POST /v3/kv/range {"key": {key|base64}} -> kvs.0.value?|base64'`,
+			Write: `'POST /v3/kv/put {"key": {key|base64}, "value": {value|base64}}'`,
+			CAS: `'POST /v3/kv/txn {"compare": [{"key": {key|base64}, "target": "VALUE", "value": {old|base64}}], ` +
+				`"success": [{"requestPut": {"key": {key|base64}, "value": {new|base64}}}]}'`,
+			Answers: "ready: GET /health -> health=true\nunmet: '!succeeded'", Sure: true,
+		}
+	case "consul":
+		const read = "GET /v1/kv/capstan/{key}?consistent -> "
+		return requests{
+			Read: read + "0.Value|base64", Write: "PUT /v1/kv/capstan/{key} {value}",
+			CAS:     "['" + read + "index=0.ModifyIndex now=0.Value|base64', '{now} = {old}', 'PUT /v1/kv/capstan/{key}?cas={index} {new}']",
+			Answers: "ready: GET /v1/operator/autopilot/health -> Healthy=true\nok: =true\nunmet: =false", Sure: true,
 		}
 	case "grpc", "grpcs":
 		return requests{
@@ -151,18 +205,24 @@ func Draft(file string, w Where) ([]byte, error) {
 			scheme, _, _ = strings.Cut(url, ":")
 		}
 	}
-	d.Addresses, d.Requests = strings.Join(addresses, ", "), requestsFor(scheme)
 	if w.Compose != "" {
 		p, err := loadProject([]string{filepath.Join(filepath.Dir(file), w.Compose)})
+		var store *knownStore
 		if err == nil {
-			err = p.chooseAll()
+			store, err = p.guessNodes()
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", w.Compose, err)
 		}
 		d.Services = strings.Join(p.services, ", ")
 		d.Port = cmp.Or(p.usualPort(), d.Port)
+		if store != nil {
+			first := p.content.Services[p.services[0]]
+			text, _ := os.ReadFile(p.path) // without it, no password gets into the draft
+			scheme, d.Port, d.URL = store.scheme, store.portIn(first), store.urlIn(first, string(text))
+		}
 	}
+	d.Addresses, d.Requests = strings.Join(addresses, ", "), requestsFor(scheme)
 	var b bytes.Buffer
 	if err := draft.Execute(&b, d); err != nil {
 		return nil, fmt.Errorf("write draft: %w", err)

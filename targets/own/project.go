@@ -162,22 +162,7 @@ func (p *project) whyNoNode(s types.ServiceConfig) string {
 func (p *project) usualPort() (best int) {
 	counts := map[int]int{}
 	for _, name := range p.services {
-		s := p.content.Services[name]
-		var ports []int
-		for _, c := range s.Ports {
-			ports = append(ports, int(c.Target))
-		}
-		texts := slices.Clone(s.Expose)
-		if s.HealthCheck != nil {
-			for _, m := range localPort.FindAllStringSubmatch(strings.Join(s.HealthCheck.Test, " "), -1) {
-				texts = append(texts, m[1])
-			}
-		}
-		for _, text := range texts {
-			if port, err := strconv.Atoi(strings.TrimSuffix(text, "/tcp")); err == nil {
-				ports = append(ports, port)
-			}
-		}
+		ports := portsOf(p.content.Services[name])
 		for i, port := range ports {
 			if slices.Contains(ports[:i], port) {
 				continue
@@ -188,6 +173,25 @@ func (p *project) usualPort() (best int) {
 		}
 	}
 	return best
+}
+
+// portsOf returns the ports that a service publishes, exposes or uses in its health check.
+func portsOf(s types.ServiceConfig) (ports []int) {
+	for _, c := range s.Ports {
+		ports = append(ports, int(c.Target))
+	}
+	texts := slices.Clone(s.Expose)
+	if s.HealthCheck != nil {
+		for _, m := range localPort.FindAllStringSubmatch(strings.Join(s.HealthCheck.Test, " "), -1) {
+			texts = append(texts, m[1])
+		}
+	}
+	for _, text := range texts {
+		if port, err := strconv.Atoi(strings.TrimSuffix(text, "/tcp")); err == nil {
+			ports = append(ports, port)
+		}
+	}
+	return ports
 }
 
 var localPort = regexp.MustCompile(`(?:localhost|127\.0\.0\.1):(\d+)`)
