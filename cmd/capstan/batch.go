@@ -167,7 +167,8 @@ func (b *batch) checkDirs(cells []cell, dirs []string) error {
 		if err == nil {
 			continue
 		}
-		if _, finished := readFinished(dir, cells[i].Plan); !finished {
+		run, unread := reports.Load(dir)
+		if unread != nil || run.Info.Interrupted || run.Info.Cut || !hasPlan(dir, cells[i].Plan) {
 			return withCode(fileCode(err), err)
 		}
 	}
@@ -202,7 +203,7 @@ func nameRuns(cells []cell, errs []error) []error {
 // possible now, for example because the time budget is used up.
 func (b *batch) makeRun(c cell, dir, announce, name string) (reports.Run, error) {
 	if b.resume {
-		if run, ok := readFinished(dir, c.Plan); ok {
+		if run, ok := b.readFinished(dir, c.Plan); ok {
 			fmt.Fprintf(b.err, "%s: finished before\n", announce)
 			return run, nil
 		}
@@ -270,12 +271,18 @@ func inSim(c cell) bool {
 
 // readFinished reads a run that has ended. readFinished returns false if there
 // is no such run, or if the run has another plan.
-func readFinished(dir string, p plan.Plan) (reports.Run, bool) {
+func (b *batch) readFinished(dir string, p plan.Plan) (reports.Run, bool) {
 	if !hasPlan(dir, p) {
 		return reports.Run{}, false
 	}
 	run, err := reports.Load(dir)
-	return run, err == nil && !run.Info.Interrupted && !run.Info.Cut
+	if run.Info.Interrupted || run.Info.Cut {
+		return run, false
+	}
+	if version := run.Results.Version; version != 0 && version < reports.ResultsVersion { // its history is as good as a new one
+		run, err = b.renderRun(dir)
+	}
+	return run, err == nil
 }
 
 // nodeMemory is the memory that a node needs if the plan does not set a limit. No target needs

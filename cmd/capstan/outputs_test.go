@@ -254,3 +254,14 @@ func (p place) files(folder string) map[string]string {
 	}
 	return all
 }
+
+func TestResumeMatrixOfAnEarlierRelease(t *testing.T) {
+	p := place{t, t.TempDir(), ""}
+	if err := os.CopyFS(p.dir, os.DirFS("testdata/releases/2/matrix")); err != nil {
+		t.Fatal(err)
+	}
+	_, said := p.capstan("matrix sim/async --workload set --rate 30 --time-limit 1s --vary fault=none -o . --resume")
+	if !strings.Contains(said, "finished before") {
+		t.Errorf("want the run to count as finished, although its plan has no format: %s", said)
+	}
+}
