@@ -488,6 +488,8 @@ func (r *running) bootError(err error) error {
 		return withCause(Interrupted, errors.New("interrupted while the cluster was starting"))
 	case errors.As(err, &known):
 		return err
+	case errors.Is(err, output.ErrForeign):
+		return withCause(BadData, err)
 	}
 	return withCause(Environment, err)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 
@@ -9,7 +10,7 @@ import (
 
 // withWriteCode adds the exit code to an error of writing a file.
 func withWriteCode(err error) error {
-	if output.IsForeign(err) {
+	if errors.Is(err, output.ErrForeign) {
 		return withCode(exitData, err)
 	}
 	return withCode(exitEnvironment, err)

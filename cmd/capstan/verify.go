@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -28,7 +29,7 @@ func (a *app) withCertificates(file string, histories []string, o recorded.Optio
 		return usage("--certificate goes with one history, not %d", len(histories))
 	}
 	f, err := output.Create(file, output.Certificate)
-	if output.IsForeign(err) && sameFile(file, histories[0]) {
+	if errors.Is(err, output.ErrForeign) && sameFile(file, histories[0]) {
 		return withCode(exitData, fmt.Errorf("--certificate %s would overwrite a history; choose another file", file))
 	}
 	if err != nil {

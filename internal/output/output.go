@@ -18,24 +18,22 @@ import (
 	"syscall"
 )
 
-// ForeignError says that a file of somebody else is in the way.
-type ForeignError struct {
-	Path string
-	Kind Kind
+// ErrForeign matches each refusal to touch what belongs to somebody else.
+var ErrForeign = errors.New("capstan would change what it did not make")
+
+type foreignError struct {
+	path string
+	kind Kind
 }
 
-func (e *ForeignError) Error() string {
+func (e *foreignError) Unwrap() error { return ErrForeign }
+
+func (e *foreignError) Error() string {
 	place := "folder"
-	if e.Kind.namedByUser() {
+	if e.kind.namedByUser() {
 		place = "file"
 	}
-	return fmt.Sprintf("%s is not %s that capstan wrote, and would be overwritten; move it away, or choose another %s", e.Path, e.Kind, place)
-}
-
-// IsForeign reports whether an error is a refusal to touch a file of somebody else.
-func IsForeign(err error) bool {
-	var foreign *ForeignError
-	return errors.As(err, &foreign)
+	return fmt.Sprintf("%s is not %s that capstan wrote, and would be overwritten; move it away, or choose another %s", e.path, e.kind, place)
 }
 
 // Check returns an error unless a file of this kind may be written to path.
@@ -57,11 +55,11 @@ func find(path string, k Kind) (destination, error) {
 	case err != nil || d.stream:
 		return d, err
 	case d.path != path && !k.namedByUser(): // capstan makes no links
-		return d, &ForeignError{path, k}
+		return d, &foreignError{path, k}
 	case d.info == nil:
 		return d, nil
 	case d.info.IsDir():
-		return d, &ForeignError{path, k}
+		return d, &foreignError{path, k}
 	case d.info.Size() == 0 || k == Any:
 		return d, nil
 	}
@@ -71,7 +69,7 @@ func find(path string, k Kind) (destination, error) {
 	}
 	defer f.Close()
 	if !k.recognize(f) {
-		return d, &ForeignError{path, k}
+		return d, &foreignError{path, k}
 	}
 	return d, nil
 }

@@ -38,6 +38,7 @@ type composeStack struct {
 	// startedProject is the name of the project if capstan has started this
 	// project. The name is empty if the project was running before.
 	startedProject string
+	hasData        bool // the project began with data from before the run
 	answered       bool // all nodes have answered once
 }
 
@@ -48,7 +49,7 @@ var (
 
 // startStack uses the containers of the project if they are running. If they
 // are not running, startStack starts the project under a new name, with new
-// volumes.
+// storage for everything that it can write.
 func startStack(ctx context.Context, s *system, spec targets.Spec) (targets.System, error) {
 	log := spec.Log
 	if log == nil {
@@ -66,7 +67,7 @@ func startStack(ctx context.Context, s *system, spec targets.Spec) (targets.Syst
 		running = "capstan-" + oddInNames.ReplaceAllString(strings.ToLower(spec.RunID), "-")
 		st.startedProject, attach.Owned = running, engine.ProjectLabels(running, spec.RunID, spec.Keep)
 		st.labels = attach.Owned
-		err = st.composeUp(ctx, attach.Owned)
+		err = st.composeUp(ctx)
 	}
 	if err == nil {
 		st.project, attach.Labels = running, []string{docker.ComposeLabel(running)}
@@ -90,7 +91,7 @@ func startStack(ctx context.Context, s *system, spec targets.Spec) (targets.Syst
 		return spec.Route(node, addr)
 	}, nil)
 	st.nodes = st.view.Nodes
-	if st.startedProject == "" {
+	if st.startedProject == "" || st.hasData {
 		st.keySpace = newKeySpace(time.Now())
 	}
 	if s.leader != nil {
@@ -102,17 +103,25 @@ func startStack(ctx context.Context, s *system, spec targets.Spec) (targets.Syst
 // composeUp starts the project with Docker Compose. Everything that Compose
 // creates gets the labels. The labels make sure that everything is removed,
 // even if this process is killed.
-func (s *composeStack) composeUp(ctx context.Context, labels map[string]string) error {
+func (s *composeStack) composeUp(ctx context.Context) error {
 	p := s.s.project
-	more, err := p.writeAdditions(labels, s.s.port, s.engine.PublishedPort(s.s.port))
+	copies, err := p.findStorage()
+	if err != nil {
+		return err
+	}
+	if s.hasData, err = s.copyStorage(ctx, copies); err != nil {
+		return err
+	}
+	words, version1 := []string{"docker", "compose"}, false
+	if exec.CommandContext(ctx, words[0], "compose", "version").Run() != nil {
+		words = []string{"docker-compose"}
+		version1 = len(copies) > 0 && isVersion1(ctx)
+	}
+	more, err := s.writeAdditions(copies, version1)
 	if err != nil {
 		return err
 	}
 	defer os.Remove(more)
-	words := []string{"docker", "compose"}
-	if exec.CommandContext(ctx, words[0], "compose", "version").Run() != nil {
-		words = []string{"docker-compose"}
-	}
 	words = append(words, "--project-name", s.startedProject, "--project-directory", p.content.WorkingDir)
 	for _, file := range append(slices.Clone(p.content.ComposeFiles), more) {
 		words = append(words, "--file", file)
@@ -135,24 +144,32 @@ func (s *composeStack) composeUp(ctx context.Context, labels map[string]string) 
 	return nil
 }
 
+func isVersion1(ctx context.Context) bool {
+	version, _ := exec.CommandContext(ctx, "docker-compose", "version", "--short").Output() // `up` reports what is wrong
+	return bytes.HasPrefix(version, []byte("1."))
+}
+
 // writeAdditions writes another Compose file. This file adds labels to
-// everything in the project, and publishes the port of the nodes.
-func (p *project) writeAdditions(labels map[string]string, port int, published string) (string, error) {
+// everything in the project, publishes the port of the nodes, and mounts the copies.
+func (s *composeStack) writeAdditions(copies storages, version1 bool) (string, error) {
 	type entry struct {
-		Labels map[string]string `json:"labels"`
-		Build  *entry            `json:"build,omitempty"`
-		Ports  []string          `json:"ports,omitempty"`
+		Labels   map[string]string `json:"labels,omitempty"`
+		Build    *entry            `json:"build,omitempty"`
+		Ports    []string          `json:"ports,omitempty"`
+		Volumes  []composeMount    `json:"volumes,omitempty"`
+		Name     string            `json:"name,omitempty"`
+		External bool              `json:"external,omitempty"`
 	}
-	mark := entry{Labels: labels}
+	p, mark := s.s.project, entry{Labels: s.labels}
 	more := map[string]map[string]entry{"services": {}, "networks": {"default": mark}, "volumes": {}}
-	for name, s := range p.content.Services {
-		service := mark
-		if s.Build != nil && s.Image == "" { // an image with a name of its own is also for other runs
+	for name, config := range p.content.Services {
+		service := entry{Labels: s.labels, Volumes: p.mountsOf(config, copies, version1)}
+		if config.Build != nil && config.Image == "" { // an image with a name of its own is also for other runs
 			service.Build = &mark
 		}
-		has := slices.ContainsFunc(s.Ports, func(c types.ServicePortConfig) bool { return int(c.Target) == port })
+		has := slices.ContainsFunc(config.Ports, func(c types.ServicePortConfig) bool { return int(c.Target) == s.s.port })
 		if slices.Contains(p.services, name) && !has {
-			service.Ports = []string{published}
+			service.Ports = []string{s.engine.PublishedPort(s.s.port)}
 		}
 		more["services"][name] = service
 	}
@@ -162,9 +179,16 @@ func (p *project) writeAdditions(labels map[string]string, port int, published s
 		}
 	}
 	for name, v := range p.content.Volumes {
-		if !v.External {
-			more["volumes"][name] = mark
+		source, _ := p.sourceOf(types.ServiceVolumeConfig{Type: types.VolumeTypeVolume, Source: name})
+		switch copied := copies[source]; {
+		case copied != nil && bool(v.External):
+			more["volumes"][name] = entry{Name: copied.volume, External: true}
+		case copied != nil || !p.isShared(name): // a fixed name may look like the default
+			more["volumes"][name] = entry{Name: s.startedProject + "_" + name, Labels: s.labels}
 		}
+	}
+	for _, copied := range copies {
+		more["volumes"][copied.volume] = entry{Name: copied.volume, External: true}
 	}
 	text, err := json.Marshal(more) // JSON is valid YAML as well
 	if err != nil {
