@@ -260,9 +260,12 @@ func makeDir(dir string, p plan.Plan) (plan.Dir, error) {
 }
 
 // makeFolder creates a folder. If private is true, only the owner of the folder
-// can read it.
+// can read it. A folder that already has files keeps its mode.
 func makeFolder(dir string, private bool) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil || !private {
+		return err
+	}
+	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
 		return err
 	}
 	return os.Chmod(dir, 0o700)

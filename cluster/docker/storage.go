@@ -26,7 +26,9 @@ const storageName = "capstan-storage"
 // If the source is a single file, CopyStorage returns the path of its copy on the engine's machine.
 // The volume stays empty if the source does not exist (fs.ErrNotExist), or holds no data, like a socket
 // (errors.ErrUnsupported).
-func (e *Engine) CopyStorage(ctx context.Context, source, name string, labels map[string]string, visit func(*tar.Header) error) (string, error) {
+func (e *Engine) CopyStorage(
+	ctx context.Context, source, name string, labels map[string]string, visit func(*tar.Header) error,
+) (string, error) {
 	made, err := e.api.VolumeCreate(ctx, volume.CreateOptions{Name: name, Labels: labels})
 	if err != nil {
 		return "", fmt.Errorf("create volume: %w", err)

@@ -77,7 +77,8 @@ func (k Kind) beginning() string {
 		return `^\x00+$|` + Info.beginning()
 	case Results:
 		return `^\{ "version": \d+, ("file": ` + text + `, )?("model": ` + text + `, )?("clients": \{ "-?\d+": "|` +
-			`"judged": \{ "history\.jsonl": "|"verdict": "(valid|invalid|unknown)", ("promise": ` + text + `, )?"reason": ` + text + `, "checks": )|` +
+			`"judged": \{ "history\.jsonl": "|` +
+			`"verdict": "(valid|invalid|unknown)", ("promise": ` + text + `, )?"reason": ` + text + `, "checks": )|` +
 			`^\{ "version": (\d+,? )?$` // nearly all of it is lost
 	case Report:
 		return pageHead + `<meta name="generator" content="capstan\s`

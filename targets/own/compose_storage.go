@@ -106,7 +106,7 @@ func (p *project) isShared(volume string) bool {
 }
 
 // notData matches the paths in a container that hold only what a service needs to start.
-var notData = regexp.MustCompile(`^/(etc|docker-entrypoint[^/]*)/|\.(conf|cnf|cfg|ini|toml|ya?ml|xml|properties|sh|sql|pem|crt|key)$|/\.git[a-z]*$`)
+var notData = regexp.MustCompile(`^/(etc|docker-entrypoint[^/]*)/|\.(conf|cnf|cfg|ini|toml|ya?ml|xml|properties|sh|sql|pem|crt|key)$`)
 
 // copyStorage gives each storage a volume with a copy of its content. hasData is true if the copies
 // may hold keys from before the run.

@@ -12,7 +12,8 @@ func TestDraftKnowsTheStore(t *testing.T) {
 	t.Setenv("DB_PASSWORD", "x")
 	t.Setenv("OF_THE_SHELL", "hidden")
 	for _, c := range []struct{ compose, services, port, more string }{
-		{`{front: {image: "haproxy:2", ports: ["6000:6000"]}, a: &n {image: "postgres:16", environment: [POSTGRES_PASSWORD=a@b, POSTGRES_DB=shop]},
+		{`{front: {image: "haproxy:2", ports: ["6000:6000"]},
+			a: &n {image: "postgres:16", environment: [POSTGRES_PASSWORD=a@b, POSTGRES_DB=shop]},
 			b: *n, fill: {image: "postgres:16", command: "psql -h a -f x.sql"}, metrics: {image: prom/postgres-exporter}}`,
 			"a, b", "5432", "url: postgres://postgres:a%40b@${address}/shop\n"},
 		{`{e1: &e {image: quay.io/coreos/etcd}, e2: *e, e3: *e, p1: &p {image: ghcr.io/zalando/spilo-16}, p2: *p}`,
