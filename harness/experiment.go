@@ -237,7 +237,7 @@ func makeDir(dir string, p plan.Plan) (plan.Dir, error) {
 	}
 	d := plan.Dir(dir)
 	if exists(d.History()) {
-		return d, fmt.Errorf("run directory %s already holds a history; choose another one", dir)
+		return d, fmt.Errorf("run directory %s already holds a history, %s; choose another one", dir, d.History())
 	}
 	for _, file := range []string{d.Plan(), d.Report(), d.JUnit()} { // a killed run leaves these files too, but also a log
 		if info, err := os.Stat(file); err == nil && info.Size() > 0 && !exists(d.Log()) {

@@ -170,7 +170,7 @@ func (w writer) wantRefusal(p place, name string) {
 	p.put("out/"+name, fileOfAnotherTool(name))
 	before := p.files(".")
 	code, said := p.capstan(w.command + " " + w.args)
-	if code != exitData || !strings.Contains(said, filepath.Base(name)) && !strings.Contains(said, "already holds a history") {
+	if code != exitData || !strings.Contains(said, filepath.Base(name)) {
 		p.t.Errorf("with the user's %s: exit code %d, want 65 and the name of the file: %s", name, code, said)
 	}
 	if !maps.Equal(before, p.files(".")) {

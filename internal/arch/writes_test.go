@@ -4,13 +4,10 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/capstan-dev/capstan/internal/output"
 )
 
 // destructive lists what can replace or remove a file without asking whose it is.
