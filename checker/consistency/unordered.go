@@ -20,19 +20,20 @@ func shrinkUnordered(ctx context.Context, steps []step, init []int32, memory int
 				continue
 			}
 			probes++
-			part := withSources(steps, fewer)
+			part := withSources(steps, fewer, true)
 			_, err := newInterleaving(part, init).attempt(ctx, part[len(part)-1].Call-part[0].Call, briefPatience, memory)
 			if errors.Is(err, errNoOrder) {
 				kept = fewer
 			}
 		}
 	}
-	return withSources(steps, kept)
+	return withSources(steps, kept, false)
 }
 
-// withSources returns the kept steps, and all writes that one of them can have seen. These
-// writes lose their own conditions. So the result has an order if all steps have one.
-func withSources(steps []step, kept []int32) []step {
+// withSources returns the kept steps, and the writes that these can have seen, without their
+// own conditions. For a probe, these writes need not happen, so the result has an order if all
+// steps have one. Otherwise, it is for readers, and lacks the many writes that a failed cas can have seen.
+func withSources(steps []step, kept []int32, probe bool) []step {
 	type session struct{ process, key int32 }
 	replaced, next := make([]int32, len(steps)), map[session]int32{}
 	for i, o := range slices.Backward(steps) {
@@ -65,8 +66,8 @@ func withSources(steps []step, kept []int32) []step {
 		seenBy := func(value int32) bool { return slices.ContainsFunc(readers[keyValue{w.Key, value}], canSee) }
 		if isKept[i] {
 			part = append(part, w)
-		} else if w.Set != None && (seenBy(w.Set) || seenBy(None)) {
-			w.See = None
+		} else if w.Set != None && (seenBy(w.Set) || probe && seenBy(None)) {
+			w.See, w.Crashed = None, w.Crashed || probe
 			part = append(part, w)
 		}
 	}
@@ -95,5 +96,5 @@ func withoutOrder(steps []step) (*trace, violation) {
 		told = append(told, fmt.Sprintf("and %d more", len(steps)-mostNamed))
 	}
 	return t, newViolation(Sequential, int32(len(steps)-1), positions(len(steps)),
-		"%s. No order of these operations explains their results, and they cannot have seen any other write", strings.Join(told, "; "))
+		"%s. No order of these operations explains their results, whichever other writes come between them", strings.Join(told, "; "))
 }

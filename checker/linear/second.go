@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
+	"github.com/capstan-dev/capstan/internal/jsonvalue"
 	"github.com/capstan-dev/capstan/internal/words"
 )
 
@@ -75,6 +76,8 @@ func (x *object[S, In, Out]) drawOps(ops []spec.Op[In, Out], show func(n int) sh
 		text = strings.Replace(describeOutcome(&o), describeCaller(&o), describeCall(&o), 1)
 		if o.crashed {
 			text += " (no answer)"
+		} else if jsonvalue.IsNull(o.in) && jsonvalue.IsNull(o.out) && (e.F == "read" || e.F == "get") {
+			text += " → null"
 		}
 		return text, fmt.Sprintf("%s, event %d", words.Process(e.Process, e.Node), e.Index), e.Process
 	}})

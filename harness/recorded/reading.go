@@ -64,6 +64,8 @@ type judgement struct {
 	log   *txn.Log
 
 	unexplained func() []unexplained
+	// doubted means that the way to this reading has explained some witness.
+	doubted bool
 }
 
 func (j *judgement) invalid() bool { return j.result.Verdict == checker.Invalid }
@@ -160,7 +162,7 @@ func (j *judgement) explore(ctx context.Context, questions []question) (o outcom
 			if err != nil {
 				return o, false
 			}
-			o.judgement = other
+			o.judgement, other.doubted = other, j.doubted || other.clearerThan(j)
 			if other.result.Verdict != j.result.Verdict {
 				return o, false
 			}

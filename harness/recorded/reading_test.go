@@ -34,6 +34,7 @@ func TestCertainVerdictsStand(t *testing.T) {
 		{"a first value of 0", `a read "x" 0`, stale, "register", "with --init '0', it is valid"},
 		{"a first value that is written later", `a read "x" 0; b write "x" 0`, `; b write "z" 1; b write "z" 2; a read "z" 1`, "", "with --init '0', it is valid"},
 		{"first values by key", `a read "x" 0; a read "y" 5`, stale, "register", `--init '{"x":0,"y":5}'`},
+		{"first values that only a cas finds", `a cas "x" [0,1]; a cas "y" [5,1]`, stale, "", `--init '{"x":0,"y":5}'`},
 		{"first elements", `a add - 5; a read - [5,77]`, `; a add - 4; a read - [5,77]`, "set", "with this --init, it is valid"},
 		{"a first sum", `a read - 90; a add - 1; a read - 91`, `; a read - 90`, "counter", "--init '90'"},
 		{"a word for null", `a dequeue - "None"`, `; a enqueue - 1; a enqueue - 2; a dequeue - 2`, "fifo-queue", `if "None" means null, it is valid`},

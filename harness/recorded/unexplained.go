@@ -165,7 +165,7 @@ func wasEmpty(_ context.Context, j *judgement) []doubt {
 	default:
 		content, what, empty = j.firstElements(), "added", "--init '[]'"
 	}
-	if len(content) == 0 {
+	if len(content) == 0 || register && isNilWord(content[""]) { // see meansNothing
 		return nil
 	}
 	init := initOf(content)
@@ -245,11 +245,11 @@ func (j *judgement) firstValues() map[string]string {
 	return out
 }
 
-// firstRegisters is like firstValues. But if one register had a value at first, the others
-// may have had one, too: the first that was found although nobody had written it.
+// firstRegisters is like firstValues. But once there is a doubt, each register may have had
+// a value at first: the first that was found although nobody had written it.
 func (j *judgement) firstRegisters() map[string]string {
 	content := j.firstValues()
-	if len(content) == 0 {
+	if len(content) == 0 && !j.doubted && !slices.ContainsFunc(j.unexplained(), func(u unexplained) bool { return isNilWord(u.value) }) {
 		return nil
 	}
 	for _, u := range j.unexplained() {
