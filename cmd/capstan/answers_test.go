@@ -103,3 +103,44 @@ func TestWhatAnswersProve(t *testing.T) {
 		})
 	}
 }
+
+// TestRefusedCASBreaksSequentialPromise has one client, and a store that soon refuses each cas
+// without saying what it found.
+func TestRefusedCASBreaksSequentialPromise(t *testing.T) {
+	t.Parallel()
+	var mu sync.Mutex
+	values, swaps := map[string]string{}, 0
+	store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		mu.Lock()
+		defer mu.Unlock()
+		now, exists := values[r.URL.Path]
+		switch {
+		case r.Method == http.MethodGet && !exists:
+			w.WriteHeader(http.StatusNotFound)
+		case r.Method == http.MethodGet:
+			fmt.Fprintf(w, `{"value": %s}`, now)
+		case r.Method == http.MethodPut:
+			values[r.URL.Path] = string(body)
+		case now == r.URL.Query().Get("old") && swaps < 5:
+			values[r.URL.Path] = string(body)
+			swaps++
+		default:
+			w.WriteHeader(http.StatusPreconditionFailed)
+		}
+	}))
+	defer store.Close()
+	dir := t.TempDir()
+	writeFiles(t, dir, map[string]string{"kv.yaml": "endpoints: [" + store.URL + `]
+claim: sequential
+unmet: 412
+register:
+  read: GET /{key} -> value
+  write: PUT /{key} {value}
+  cas: POST /{key}?old={old} {new}
+`})
+	out, code := inShell(t, dir, "capstan run kv.yaml --fault none --time-limit 3s --concurrency 1 --fail-on broken-promise -o run")
+	if want := "a promise is broken"; code != "1" || !strings.Contains(out, want) {
+		t.Errorf("got exit code %s, want 1 and %q in\n%s", code, want, out)
+	}
+}

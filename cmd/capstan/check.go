@@ -28,8 +28,6 @@ import (
 	"github.com/capstan-dev/capstan/reports"
 )
 
-const defaultCheckTimeout = 2 * time.Minute
-
 func (a *app) checkCommand() *cobra.Command {
 	var o recorded.Options
 	var f textFlags
@@ -62,6 +60,7 @@ Without --model, capstan checks a run directory as its workload requires, or as
 			if err := checkFolderFlags(cmd.LocalFlags(), args); err != nil {
 				return err
 			}
+			a.waitsForPipes = !cmd.Flags().Changed("timeout")
 			if report != "" {
 				if err := canReport(args, report); err != nil {
 					return err
@@ -80,7 +79,7 @@ Without --model, capstan checks a run directory as its workload requires, or as
 	cmd.Flags().BoolVar(&o.NegativeBalances, "negative-balances", false, "bank: accounts may be below zero")
 	cmd.Flags().BoolVar(&o.NoDuplicates, "no-duplicates", false, "total-queue: no element may come out more often than it was enqueued")
 	cmd.Flags().StringVar(&certificate, "certificate", "", "write the linearization of each key to `FILE`, for 'capstan verify'")
-	cmd.Flags().DurationVar(&o.Timeout, "timeout", defaultCheckTimeout, "time limit for the check of each file; if the time runs out, the verdict is unknown")
+	cmd.Flags().DurationVar(&o.Timeout, "timeout", 2*time.Minute, "time limit for the check of each file; if the time runs out, the verdict is unknown")
 	cmd.Flags().StringVar(&f.memory, "memory", "4GiB", "memory limit of the check, not counting the history itself; if the check needs more, the verdict is unknown")
 	cmd.Flags().StringVar(&report, "report", "", "write a run directory `DIR` with report.html, results.json and junit.xml")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object per file, each on its own line")
@@ -251,7 +250,7 @@ func (a *app) checkFile(path string, o recorded.Options, report string) (res rep
 }
 
 func (a *app) checkHistory(path string, o recorded.Options, report string, step func(string)) (res reports.Results, reported bool, err error) {
-	f, err := openHistory(a.stop, path, o.Timeout, o.Timeout == defaultCheckTimeout)
+	f, err := openHistory(a.stop, path, o.Timeout, a.waitsForPipes)
 	if errors.Is(err, errOpenTimeout) {
 		return recorded.Unread(path, err), false, nil
 	}

@@ -127,6 +127,8 @@ type app struct {
 	// data is stdout for what is no text of capstan: an archive, or the output of a shell.
 	data io.Writer
 	args []string
+	// waitsForPipes means that no time limit applies while another program writes a history.
+	waitsForPipes bool
 	// The function hide makes sure that the secrets of an endpoint never appear
 	// in `out` and `err`.
 	hide func(plan.Endpoint)

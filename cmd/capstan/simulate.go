@@ -159,7 +159,7 @@ func (a *app) writeHistory(o simulateOptions) ([]simulate.Planted, error) {
 		write = writeClosed
 	}
 	if o.out == "" {
-		return write(a.out, o)
+		return write(a.data, o)
 	}
 	f, err := output.Create(o.out, output.Simulation)
 	if err != nil {

@@ -34,7 +34,10 @@ func (j *judgement) findUnexplained() (out []unexplained) {
 			}
 			begin, _ := j.t.Interval(key, n)
 			v := j.t.Value(key, p.Invoke)
-			if _, next, pair := history.SplitPair(v); p.F() == "cas" && pair {
+			if old, next, pair := history.SplitPair(v); p.F() == "cas" && pair {
+				if string(old) == string(next) { // it needs the value that it gives
+					continue
+				}
 				v = next
 			}
 			if _, known := first[string(v)]; !known {

@@ -174,6 +174,19 @@ func TestLogsAreNoPages(t *testing.T) {
 	}
 }
 
+func TestPictureOfPorcupineIsASandboxedPage(t *testing.T) {
+	dir := folder(t)
+	picture := filepath.Join(dir, "done", "porcupine", "1.html")
+	if err := errors.Join(os.MkdirAll(filepath.Dir(picture), 0o755), os.WriteFile(picture, []byte("<script>1</script>"), 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	answer, _ := get(t, serve(t, dir, ""), "/runs/done/porcupine/1.html", nil)
+	kind, policy := answer.Header.Get("Content-Type"), strings.Join(answer.Header.Values("Content-Security-Policy"), " ")
+	if !strings.HasPrefix(kind, "text/html") || !strings.Contains(policy, "sandbox allow-scripts;") {
+		t.Errorf("got %s with the policy %q, want HTML in a sandbox", kind, policy)
+	}
+}
+
 func TestOtherSitesGetNothing(t *testing.T) {
 	srv := serve(t, folder(t), "")
 	for host, want := range map[string]int{
