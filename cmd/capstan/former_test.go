@@ -9,7 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
 	"github.com/capstan-dev/capstan/harness/recorded"
 	"github.com/capstan-dev/capstan/plan"
@@ -40,12 +42,12 @@ func TestFormerCommands(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	root := (&app{}).root()
+	root, all := (&app{}).root(), catalog.All()
 	for line := range strings.Lines(string(b)) {
 		words := strings.Fields(line)
 		switch words[0] {
 		case "target":
-			checkTarget(t, words[1], words[2], words[3:])
+			checkTarget(t, all, words[1], words[2], words[3:])
 		case "models":
 			for _, m := range words[1:] {
 				if _, err := recorded.ModelNamed(m); err != nil {
@@ -62,8 +64,17 @@ func TestFormerCommands(t *testing.T) {
 			cmd.InitDefaultHelpFlag()
 			cmd.InitDefaultVersionFlag()
 			for _, f := range strings.Fields(flags) {
-				if cmd.Flags().Lookup(f[2:]) == nil {
+				name, long := strings.CutPrefix(f, "--")
+				if long && cmd.Flags().Lookup(name) == nil || !long && cmd.Flags().ShorthandLookup(f[1:]) == nil {
 					t.Errorf("%s has no flag %s any more", path, f)
+				}
+			}
+		case "values": // a command line that ends with a flag, and the values of this flag
+			command, values, _ := strings.Cut(line, ":")
+			for _, value := range strings.Fields(values) {
+				var out bytes.Buffer
+				if execute(append(strings.Fields(command)[1:], value), &out, &out) == exitUsage {
+					t.Errorf("%s %s: %s", command, value, &out)
 				}
 			}
 		case "exit": // the codes for: valid, violation, unknown, requirement missed, usage, data, environment, bug, interrupted
@@ -77,7 +88,7 @@ func TestFormerCommands(t *testing.T) {
 	}
 }
 
-func checkTarget(t *testing.T, target, what string, words []string) {
+func checkTarget(t *testing.T, all harness.Catalog, target, what string, words []string) {
 	for _, w := range words {
 		p := plan.Default()
 		p.Target, p.Workload, p.Faults = target, "", []plan.Fault{}
@@ -96,7 +107,7 @@ func checkTarget(t *testing.T, target, what string, words []string) {
 			}
 			p.Level = map[string]string{words[0]: w}
 		}
-		_, err := catalog.All().Resolve(p)
+		_, err := all.Resolve(p)
 		if err != nil && !strings.Contains(err.Error(), "it can with level") {
 			t.Errorf("%s %s %s: %v", target, what, w, err)
 		}
@@ -106,20 +117,13 @@ func checkTarget(t *testing.T, target, what string, words []string) {
 // TestFormerFiles opens what earlier releases stored: run directories, plans and
 // matrices. Each folder of testdata/releases is from the release with that number.
 func TestFormerFiles(t *testing.T) {
-	for _, release := range []string{"1", "2"} {
+	for _, release := range []string{"1", "2", "3"} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
-			dir := t.TempDir()
-			if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata/releases", release))); err != nil {
-				t.Fatal(err)
-			}
+			dir := filesOfRelease(t, release)
 			capstan := func(want int, args ...string) string {
 				t.Helper()
-				var out, errOut bytes.Buffer
-				if code := execute(args, &out, &errOut); code != want {
-					t.Errorf("capstan %s: exit code %d, want %d\n%s%s", strings.Join(args, " "), code, want, &out, &errOut)
-				}
-				return out.String()
+				return outputOf(t, want, args...)
 			}
 			for _, run := range []string{"raft", "async"} {
 				path := filepath.Join(dir, run)
@@ -146,6 +150,81 @@ func TestFormerFiles(t *testing.T) {
 			capstan(exitValid, "report", filepath.Join(dir, "matrix"), "--baseline", filepath.Join(dir, "matrix", "matrix.json"))
 		})
 	}
+}
+
+// TestFormerCertificates verifies certificates of earlier releases, and replaces them.
+func TestFormerCertificates(t *testing.T) {
+	for _, release := range []string{"2", "3"} {
+		dir := filesOfRelease(t, release)
+		history, certificate := filepath.Join(dir, "raft/history.jsonl"), filepath.Join(dir, "certificate.jsonl")
+		outputOf(t, exitValid, "verify", "--model", "cas-register", history, certificate)
+		outputOf(t, exitValid, "check", "--model", "cas-register", "--certificate", certificate, history)
+	}
+}
+
+// TestFormerSystems reads the descriptions of systems that release 3 had as examples, or wrote.
+func TestFormerSystems(t *testing.T) {
+	files, err := filepath.Glob("testdata/releases/3/systems/*.yaml")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("there are no files: %v", err)
+	}
+	for _, file := range files {
+		if out := outputOf(t, exitValid, "plan", file); !strings.Contains(out, "workload: register") {
+			t.Errorf("the plan for %s is\n%swant the workload register", file, out)
+		}
+	}
+}
+
+// TestFormerBatches continues the hunts and matrices of earlier releases.
+func TestFormerBatches(t *testing.T) {
+	for release, folder := range map[string]string{"2": "finished", "3": "matrix"} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			dir := filesOfRelease(t, release)
+			hunt := []string{"hunt", "sim/async", "--workload", "register", "--level", "read=local", "--rate", "30", "--time-limit", "4s"}
+			out := outputOf(t, exitInvalid, append(hunt, "--runs", "1", "-o", filepath.Join(dir, "hunt"))...)
+			if !strings.Contains(out, " 3 runs") {
+				t.Errorf("the hunt says\n%swant the two former runs and a new one", out)
+			}
+			histories, _ := filepath.Glob(filepath.Join(dir, folder, "*/history.jsonl"))
+			past := time.Unix(1e9, 0)
+			for _, file := range histories {
+				if err := os.Chtimes(file, past, past); err != nil {
+					t.Fatal(err)
+				}
+			}
+			matrix := []string{"matrix", "sim/async", "--seed", "5", "--rate", "30", "--time-limit", "4s", "--vary", "fault=none,kill 1s @2s"}
+			outputOf(t, exitValid, append(matrix, "--resume", "-o", filepath.Join(dir, folder))...)
+			for _, file := range histories {
+				if info, err := os.Stat(file); err != nil || !info.ModTime().Equal(past) {
+					t.Errorf("want %s kept as it was: %v", file, err)
+				}
+			}
+			if after, _ := filepath.Glob(filepath.Join(dir, folder, "*/history.jsonl")); len(after) != 2 {
+				t.Errorf("the matrix has the runs %v, want the two former ones", after)
+			}
+		})
+	}
+}
+
+// filesOfRelease returns a copy of what a release has stored.
+func filesOfRelease(t *testing.T, release string) string {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata/releases", release))); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// outputOf runs capstan, checks its exit code, and returns its standard output.
+func outputOf(t *testing.T, want int, args ...string) string {
+	t.Helper()
+	var out, errOut bytes.Buffer
+	if code := execute(args, &out, &errOut); code != want {
+		t.Errorf("capstan %s: exit code %d, want %d\n%s%s", strings.Join(args, " "), code, want, &out, &errOut)
+	}
+	return out.String()
 }
 
 func codeOfVerdict(v string) int {
