@@ -211,9 +211,12 @@ func (t *rowReader) split(d *decoder, cells []string) {
 			continue
 		}
 		start := len(d.compact)
-		if isInteger(cell) {
+		switch c := cell[0]; {
+		case isInteger(cell):
 			d.compact = append(d.compact, cell...)
-		} else {
+		case c >= 'a' && c <= 'z' && c != 'n' && c != 's' && c != 't' && c != 'f': // most words: no nan, set(), true or false
+			d.compact = appendString(d.compact, cell)
+		default:
 			d.compact = t.appendField(d.compact, t.fields[i], cell)
 		}
 		v := d.compact[start:]

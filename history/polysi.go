@@ -68,7 +68,8 @@ func (s *historyBuilder) readSteps(r io.Reader) error {
 		return readError(err)
 	}
 	d := s.decoder(nil)
-	for _, t := range all {
+	for i, t := range all {
+		all[i], s.read = nil, s.size*int64(i)/int64(len(all)) // from this share, add knows how many events will come
 		var steps []string
 		for _, x := range t.steps {
 			if x[0] == "r" && x[2] == "0" && !zero[x[1]] {

@@ -57,16 +57,21 @@ func (a *app) validate(files []string, asJSON bool) error {
 	}
 	all := []mistake{}
 	var annotated []*plan.Error
+	seen := map[plan.Error]bool{}
 	for _, file := range files {
 		what, found := a.findMistakes(file)
 		for _, m := range found {
-			if slices.ContainsFunc(annotated, func(other *plan.Error) bool { return *other == *m }) {
+			if seen[*m] {
 				continue // two plans extend the same file
 			}
+			seen[*m] = true
 			annotated = append(annotated, m)
 			all = append(all, mistake{m.File, m.Line, m.Col, m.Field, m.Msg})
 			if !asJSON {
-				fmt.Fprintf(a.out, "%v\n%s", m, excerpt(m))
+				fmt.Fprintf(a.out, "%v\n", m)
+			}
+			if !asJSON && len(all) <= maxExcerpts {
+				fmt.Fprint(a.out, excerpt(m))
 			}
 		}
 		if len(found) == 0 && !asJSON {
@@ -191,11 +196,14 @@ func splitErrors(file string, err error) []*plan.Error {
 	return []*plan.Error{{File: file, Msg: err.Error()}}
 }
 
+// A file that is no plan at all can have thousands of mistakes, all in one line.
+const maxExcerpts, maxExcerptLength = 100, 2000
+
 // excerpt returns the line of a mistake, with a mark below its column.
 func excerpt(m *plan.Error) string {
 	text, err := yamlfile.Read(m.File)
 	lines := strings.Split(string(text), "\n")
-	if err != nil || m.Line < 1 || m.Line > len(lines) {
+	if err != nil || m.Line < 1 || m.Line > len(lines) || len(lines[m.Line-1]) > maxExcerptLength {
 		return ""
 	}
 	line := strings.Map(func(r rune) rune {

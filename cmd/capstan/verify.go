@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 
@@ -110,7 +111,12 @@ func (a *app) verify(ctx context.Context, path, certificate string, o recorded.O
 		return withCode(exitData, err)
 	}
 	defer f.Close()
-	keys, ops, err := linear.Follow(ctx, m.Name, options, h, bufio.NewReader(f))
+	most := history.MaxLine + 2*in.Size() // a certificate has a number, and perhaps an answer, for each call
+	text := &io.LimitedReader{R: f, N: most + 1}
+	keys, ops, err := linear.Follow(ctx, m.Name, options, h, bufio.NewReader(text))
+	if text.N == 0 {
+		return withCode(exitData, fmt.Errorf("%s is too large: want at most %d MiB for this history", certificate, most>>20))
+	}
 	if err != nil {
 		return &exitError{code: exitInvalid, err: fmt.Errorf("%s: %w", certificate, err)}
 	}

@@ -11,11 +11,16 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+
+	"github.com/capstan-dev/capstan/internal/memory"
 )
 
 // readRecords decodes a file of JSON objects that follow each other, and calls
 // `use` with each one and its first line. `strict` forbids unknown fields.
 func readRecords[T any](ctx context.Context, path string, strict bool, use func(record *T, line int) error) error {
+	if err := checkSize(path); err != nil {
+		return err
+	}
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return err
@@ -45,6 +50,21 @@ func readRecords[T any](ctx context.Context, path string, strict bool, use func(
 		}
 	}
 	return context.Cause(ctx)
+}
+
+// checkSize returns an error if a file cannot be in memory together with its records.
+func checkSize(path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if !info.Mode().IsRegular() {
+		return fmt.Errorf("%s: want a regular file", path)
+	}
+	if free := memory.Available(); free > 0 && info.Size() > free/2 {
+		return fmt.Errorf("%s is too large: it has %d MiB, and only %d MiB of memory are available", path, info.Size()>>20, free>>20)
+	}
+	return nil
 }
 
 // decoder fills values like encoding/json, in one pass. A report has hundreds of

@@ -12,6 +12,9 @@ import (
 func Nearest(want string, names []string) string {
 	best, dist := "", max(2, len(want)/3)+1
 	for _, n := range names {
+		if len(want)-len(n) >= dist { // this saves much time for a long text
+			continue
+		}
 		if d := distance(strings.ToLower(want), strings.ToLower(n)); d < dist {
 			best, dist = n, d
 		}
