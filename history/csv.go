@@ -192,7 +192,8 @@ func (t *boundedRows) Read(b []byte) (int, error) {
 	case t.size > MaxLine:
 		return 0, &ParseError{Line: t.line, Col: 1, Msg: tooLong + "; perhaps a quote is missing"}
 	case t.cells > maxCells:
-		return 0, &ParseError{Line: t.line, Col: 1, Msg: fmt.Sprintf("the row has more than %d cells, want one event or call in each row", maxCells)}
+		msg := fmt.Sprintf("the row has more than %d cells, want one event or call in each row", maxCells)
+		return 0, &ParseError{Line: t.line, Col: 1, Msg: msg}
 	}
 	n, err := t.r.Read(b[:min(len(b), bufferSize, MaxLine+1-t.size)])
 	for rest, quote := b[:n], true; quote; {

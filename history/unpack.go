@@ -119,8 +119,8 @@ func (f *File) fill(source io.Reader, limits copyLimits) error {
 }
 
 func (f *File) refuse(format string, args ...any) error {
-	why := fmt.Sprintf(format, args...)
-	return &ParseError{File: f.Name, Unclear: true, Msg: "the history is too large: " + why + "; if that is right, save it as a plain file first"}
+	msg := "the history is too large: " + fmt.Sprintf(format, args...) + "; if that is right, save it as a plain file first"
+	return &ParseError{File: f.Name, Unclear: true, Msg: msg}
 }
 
 // fillBuffer is like io.ReadFull, but passes on the reader's own error.

@@ -193,8 +193,8 @@ func TestFormerBatches(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			matrix := []string{"matrix", "sim/async", "--seed", "5", "--rate", "30", "--time-limit", "4s", "--vary", "fault=none,kill 1s @2s"}
-			outputOf(t, exitValid, append(matrix, "--resume", "-o", filepath.Join(dir, folder))...)
+			matrix := []string{"matrix", "sim/async", "--seed", "5", "--rate", "30", "--time-limit", "4s", "--resume"}
+			outputOf(t, exitValid, append(matrix, "--vary", "fault=none,kill 1s @2s", "-o", filepath.Join(dir, folder))...)
 			for _, file := range histories {
 				if info, err := os.Stat(file); err != nil || !info.ModTime().Equal(past) {
 					t.Errorf("want %s kept as it was: %v", file, err)
