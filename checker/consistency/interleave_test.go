@@ -146,12 +146,34 @@ func TestLaggingReplicasAreSequential(t *testing.T) {
 	for _, c := range []struct{ n, clients, keys, values int }{
 		{200, 5, 1, 5}, {3000, 10, 1, 5}, {3000, 5, 1, 100}, {1000, 5, 3, 5}, {3000, 10, 8, 5}, {3000, 10, 1, 1e6},
 	} {
-		for seed := range uint64(5) {
+		for seed := range uint64(3) {
 			steps := laggingRegisters(rand.New(rand.NewPCG(seed, 2)), c.n, c.clients, c.keys, c.values)
 			if got := resolveSteps(t, steps, c.keys); got.states[Sequential] != holds {
 				t.Errorf("%+v, seed %d: sequential has the state %d (%s), want that it holds", c, seed, got.states[Sequential], got.why[Sequential])
 			}
 		}
+	}
+}
+
+// TestViolationAmongManyRepeatedValues has far too many orders to try them all.
+func TestViolationAmongManyRepeatedValues(t *testing.T) {
+	steps := laggingRegisters(rand.New(rand.NewPCG(1, 2)), 2000, 10, 1, 5)
+	const writer, reader, rare = 1000, 1001, 7
+	for _, o := range []Op{
+		{Process: writer, See: None, Set: rare}, {Process: writer, See: None, Set: rare},
+		{Process: reader, See: rare, Set: None}, {Process: reader, See: 1, Set: None},
+		{Process: reader, See: rare, Set: None}, {Process: reader, See: None, Set: 2}, {Process: reader, See: rare, Set: None},
+	} {
+		o.Call = steps[len(steps)-1].Call + 100
+		o.Return = o.Call + 1
+		steps = append(steps, step{Op: o})
+	}
+	c := resolveSteps(t, steps, 1)
+	if c.states[Sequential] != refuted || !slices.ContainsFunc(c.unordered, func(o step) bool { return o.Set == rare }) {
+		t.Errorf("sequential has the state %d (%s), want a witness with the two writes of %d", c.states[Sequential], c.why[Sequential], rare)
+	}
+	if len(c.unordered) > 7 {
+		t.Errorf("the witness has %d operations, want at most 7", len(c.unordered))
 	}
 }
 

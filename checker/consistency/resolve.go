@@ -94,8 +94,16 @@ func (c *classifier) orderGroups(steps []step, groups [][]int32, sources []int32
 			if why == nil {
 				why = replay(steps, group, pick(group, order), c.init, sources)
 			}
-			if errors.Is(why, errNoOrder) && c.states[Sequential] == open {
-				c.unordered = shrinkUnordered(c.ctx, some, c.init, memory)
+			var unordered []int32
+			switch {
+			case why == nil || c.states[Sequential] != open:
+			case errors.Is(why, errNoOrder):
+				unordered = positions(len(some))
+			case limit == briefPatience:
+				unordered = unorderedProcess(c.ctx, some, c.init, memory)
+			}
+			if unordered != nil {
+				c.unordered = shrinkUnordered(c.ctx, some, unordered, c.init, memory)
 				c.refuteFrom(Sequential)
 			}
 			if why != nil {

@@ -4,25 +4,43 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
 
-// shrinkUnordered returns few steps that have no sequential order, for steps that have none.
-// It leaves out ever smaller parts, the last ones first.
-func shrinkUnordered(ctx context.Context, steps []step, init []int32, memory int64) []step {
+// lacksOrder reports whether some of the steps are enough to show that there is no order.
+func lacksOrder(ctx context.Context, steps []step, kept, init []int32, memory int64) bool {
+	part := withSources(steps, kept, true)
+	_, err := newInterleaving(part, init).attempt(ctx, part[len(part)-1].Call-part[0].Call, briefPatience, memory)
+	return errors.Is(err, errNoOrder)
+}
+
+// unorderedProcess returns the steps of a process whose answers are impossible whatever the others
+// have seen, or nil. One process has few orders, so this finds violations that the whole search cannot reach.
+func unorderedProcess(ctx context.Context, steps []step, init []int32, memory int64) []int32 {
+	byProcess := map[int32][]int32{}
+	for i := range steps {
+		byProcess[steps[i].Process] = append(byProcess[steps[i].Process], int32(i))
+	}
+	for _, p := range slices.Sorted(maps.Keys(byProcess)) {
+		if ctx.Err() == nil && lacksOrder(ctx, steps, byProcess[p], init, memory) {
+			return byProcess[p]
+		}
+	}
+	return nil
+}
+
+// shrinkUnordered returns few steps that have no sequential order, out of the kept ones, which
+// have none. It leaves out ever smaller parts, the last ones first.
+func shrinkUnordered(ctx context.Context, steps []step, kept, init []int32, memory int64) []step {
 	const mostProbes = 2000
-	kept, probes := positions(len(steps)), 0
+	probes := 0
 	for size := (len(kept) + 1) / 2; size > 0; size /= 2 {
 		for end := len(kept); end > 0 && probes < mostProbes && ctx.Err() == nil; end -= size {
 			fewer := slices.Concat(kept[:max(end-size, 0)], kept[end:])
-			if len(fewer) == 0 {
-				continue
-			}
 			probes++
-			part := withSources(steps, fewer, true)
-			_, err := newInterleaving(part, init).attempt(ctx, part[len(part)-1].Call-part[0].Call, briefPatience, memory)
-			if errors.Is(err, errNoOrder) {
+			if len(fewer) > 0 && lacksOrder(ctx, steps, fewer, init, memory) {
 				kept = fewer
 			}
 		}
@@ -32,7 +50,7 @@ func shrinkUnordered(ctx context.Context, steps []step, init []int32, memory int
 
 // withSources returns the kept steps, and the writes that these can have seen, without their
 // own conditions. For a probe, these writes need not happen, so the result has an order if all
-// steps have one. Otherwise, it is for readers, and lacks the many writes that a failed cas can have seen.
+// steps have one. Otherwise, it is for readers, and lacks those writes of which a step can have seen many.
 func withSources(steps []step, kept []int32, probe bool) []step {
 	type session struct{ process, key int32 }
 	replaced, next := make([]int32, len(steps)), map[session]int32{}
@@ -56,6 +74,11 @@ func withSources(steps []step, kept []int32, probe bool) []step {
 			readers[keyValue{o.Key, o.See}] = append(readers[keyValue{o.Key, o.See}], i)
 		}
 	}
+	const mostShown = 4 // writes of one value
+	writes := map[keyValue]int{}
+	for _, w := range steps {
+		writes[keyValue{w.Key, w.Set}]++
+	}
 	var part []step
 	for i, w := range steps {
 		canSee := func(r int32) bool {
@@ -64,9 +87,11 @@ func withSources(steps []step, kept []int32, probe bool) []step {
 			return o.accepts(w.Set) && !hidden
 		}
 		seenBy := func(value int32) bool { return slices.ContainsFunc(readers[keyValue{w.Key, value}], canSee) }
-		if isKept[i] {
+		switch {
+		case isKept[i]:
 			part = append(part, w)
-		} else if w.Set != None && (seenBy(w.Set) || probe && seenBy(None)) {
+		case w.Set == None, !probe && writes[keyValue{w.Key, w.Set}] > mostShown:
+		case seenBy(w.Set), probe && seenBy(None):
 			w.See, w.Crashed = None, w.Crashed || probe
 			part = append(part, w)
 		}
