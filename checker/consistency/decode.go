@@ -18,6 +18,8 @@ type Options struct {
 	Init json.RawMessage
 	// IgnoreNilReads leaves out reads that returned null.
 	IgnoreNilReads bool
+	// Deprecated: Use IgnoreNilReads.
+	NilSaysNothing bool
 	// Linearizable is the verdict of the check for linearizability: "valid" or
 	// "invalid". Linearizable is empty if linearizability was not checked or
 	// not decided.
@@ -141,7 +143,7 @@ func (in *Input) decodeValues(op *step, t *history.Table, key int, p history.Pai
 			return false, nil
 		}
 		op.See = in.values.NumberOf(t.Value(key, p.Complete))
-		return op.See != 0 || !o.IgnoreNilReads, nil
+		return op.See != 0 || !o.IgnoreNilReads && !o.NilSaysNothing, nil
 	case "write":
 		op.Set = in.values.NumberOf(arg)
 		return outcome != history.Fail, nil

@@ -192,6 +192,9 @@ type Verdict struct {
 	// Unchecked lists the models that cannot be refuted by anomalies of
 	// transactions, for example linearizable.
 	Unchecked []string
+
+	// Deprecated: Use AlsoRefuted, RefutedByForm and NotRefuted.
+	Also, Besides, Not []string `json:"-"`
 }
 
 // Judge returns the models that the given anomalies refute. The models have
@@ -204,10 +207,12 @@ func Judge(anomalies []string) Verdict {
 	}
 	weakest := findExtremes(refuted, l.weaker)
 	every := uint64(1)<<len(l.names) - 1
-	return Verdict{
+	v := Verdict{
 		Refuted: l.modelNames(weakest), AlsoRefuted: l.modelNames(refuted &^ weakest), NotRefuted: l.modelNames(l.checked &^ refuted),
 		Strongest: l.modelNames(findExtremes(every&^refuted, l.stronger) & l.checked), Unchecked: l.modelNames(every &^ l.checked &^ refuted),
 	}
+	v.Also, v.Not = v.AlsoRefuted, v.NotRefuted
+	return v
 }
 
 // JudgeWithForms is like Judge, but has a second argument: models that are
@@ -222,6 +227,7 @@ func JudgeWithForms(anomalies, models []string) Verdict {
 	told, v := Judge(anomalies), Judge(all)
 	follows := func(m string) bool { return ImpliesAny(m, told.Refuted) }
 	v.RefutedByForm = slices.DeleteFunc(slices.Clone(v.Refuted), follows)
+	v.Besides = v.RefutedByForm
 	v.AlsoRefuted = slices.DeleteFunc(slices.Concat(v.Refuted, v.AlsoRefuted), func(m string) bool { return slices.Contains(told.Refuted, m) })
 	slices.Sort(v.AlsoRefuted)
 	v.Refuted = told.Refuted

@@ -11,7 +11,7 @@ import (
 
 // These are porcupine's budgets, in the steps of spec.SecondOpinion.
 const (
-	keySteps     = 500_000 // for all keys of a check together
+	keySteps     = 500_000   // for all keys of a check together
 	witnessSteps = 4_000_000 // for each witness
 	pictureSteps = 200_000   // for the picture of a whole key
 	mostDrawn    = 2000      // operations in a picture; a browser is slow with more

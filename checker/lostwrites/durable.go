@@ -106,6 +106,8 @@ type Options struct {
 	Init json.RawMessage
 	// IgnoreNilReads leaves out reads that returned null.
 	IgnoreNilReads bool
+	// Deprecated: Use IgnoreNilReads.
+	NilSaysNothing bool
 	// Level is the consistency level of the clients' requests. Level is empty
 	// if the requests used several levels.
 	Level string

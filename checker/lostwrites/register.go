@@ -31,7 +31,7 @@ type registerMeter struct {
 }
 
 func (k *registerMeter) measure() {
-	r := versions.Read(k.ctx, k.Table, k.key, k.o.Init, k.o.IgnoreNilReads)
+	r := versions.Read(k.ctx, k.Table, k.key, k.o.Init, k.o.IgnoreNilReads || k.o.NilSaysNothing)
 	if k.ctx.Err() != nil {
 		return
 	}

@@ -50,6 +50,8 @@ type Options struct {
 	Init json.RawMessage
 	// IgnoreNilReads leaves out reads that returned null.
 	IgnoreNilReads bool
+	// Deprecated: Use IgnoreNilReads.
+	NilSaysNothing bool
 	// Level is the consistency level of the clients' requests. Level is empty
 	// if the clients used several levels.
 	Level string
@@ -190,7 +192,7 @@ type register struct {
 }
 
 func (m *meter) measureKey(ctx context.Context, key int) {
-	k := register{Register: versions.Read(ctx, m.Table, key, m.o.Init, m.o.IgnoreNilReads)}
+	k := register{Register: versions.Read(ctx, m.Table, key, m.o.Init, m.o.IgnoreNilReads || m.o.NilSaysNothing)}
 	k.replacedAt = k.ReplacedAt()
 	k.Observations = slices.DeleteFunc(k.Observations, func(l versions.Observation) bool { return l.CAS })
 	for i, behind := range k.versionsBehind() {

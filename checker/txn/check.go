@@ -187,7 +187,7 @@ func (o *Outcome) judgeModels() {
 		return cmp.Or(bySeverity(a.Kind, b.Kind), stepCount(a)-stepCount(b))
 	})
 	v := o.refutedModels()
-	o.RefutedByForm = v.RefutedByForm
+	o.RefutedByForm, o.Besides = v.RefutedByForm, v.RefutedByForm
 	o.Refuted, o.AlsoRefuted, o.NotRefuted, o.Strongest = v.Refuted, v.AlsoRefuted, v.NotRefuted, v.Strongest
 }
 

@@ -23,6 +23,8 @@ type Outcome struct {
 	// Some models are refuted by the form of a cycle, but not by the kind of
 	// any anomaly. RefutedByForm lists the weakest of these models.
 	RefutedByForm []string
+	// Deprecated: Use RefutedByForm.
+	Besides []string `json:"-"`
 	// The field Open explains in sentences what could not be decided, and why.
 	Open []string
 	// Notes lists sentences about the limits of the check, for example that the

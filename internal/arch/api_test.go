@@ -58,7 +58,7 @@ func TestAPIKeepsItsPromise(t *testing.T) {
 }
 
 // brokenLines is the length of api-broken.list. It must never grow.
-const brokenLines = 109
+const brokenLines = 102
 
 // releases returns the exported names of each release, the oldest first.
 func releases(t *testing.T) (all [][]string) {
