@@ -18,11 +18,15 @@ type shortenedNumbers struct {
 // longNumbers describes the numbers of one column that have more than 15 digits.
 type longNumbers struct {
 	matter bool        // the column has clients, keys, values or times
+	values bool        // it has keys or values
 	first  *ParseError // about the first one
 	most   int         // the most digits before the zeros at the end
 }
 
 var scientific = regexp.MustCompile(`^-?[0-9]([.,][0-9]+)?E\+[0-9]+$`)
+
+// rounded matches a whole number of more than 16 digits that pandas has made a float.
+var rounded = regexp.MustCompile(`^-?[0-9]\.[0-9]{13,}e\+(1[6-9]|[2-3][0-9])$`)
 
 const spreadsheetDigits = 15
 
@@ -33,7 +37,8 @@ func (s *shortenedNumbers) read(line int, names, cells []string) error {
 	if s.columns == nil {
 		for _, name := range names {
 			matter := slices.Contains([]string{"process", "key", "value", "input", "output", "time", "start", "end"}, s.names.find(name))
-			s.columns = append(s.columns, longNumbers{matter: matter})
+			values := slices.Contains([]string{"key", "value", "input", "output"}, s.names.find(name))
+			s.columns = append(s.columns, longNumbers{matter: matter, values: values})
 		}
 	}
 	for i, cell := range cells {
@@ -43,7 +48,7 @@ func (s *shortenedNumbers) read(line int, names, cells []string) error {
 		wrong := func() *ParseError {
 			return &ParseError{Line: line, Unclear: true, Msg: fmt.Sprintf("%s: got %s, %v", names[i], cell, errShortened)}
 		}
-		if strings.Contains(cell, "E+") && scientific.MatchString(cell) {
+		if strings.Contains(cell, "E+") && scientific.MatchString(cell) || s.columns[i].values && len(cell) > 18 && rounded.MatchString(cell) {
 			return wrong()
 		}
 		digits := strings.TrimPrefix(cell, "-")

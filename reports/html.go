@@ -75,7 +75,7 @@ func HTML(w io.Writer, r Run) error {
 		"add":      func(a, b float64) float64 { return roundCoordinate(a + b) },
 		"subtract": func(a, b float64) float64 { return roundCoordinate(a - b) },
 		"table":    func(s section, rows [][]string) table { return table{s, rows} },
-		"clean":    showControls, "seconds": words.Time, "glyph": symbolOf, "events": eventNumbers,
+		"clean":    showControls, "seconds": words.Time, "secondOpinion": secondOpinion, "glyph": symbolOf, "events": eventNumbers,
 	}).ParseFS(pageFiles, "page/page.tmpl.html")
 	if err != nil {
 		return fmt.Errorf("parse report template: %w", err)

@@ -5,12 +5,22 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/checker/consistency"
 	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/plan"
 )
+
+// secondOpinion returns the note of a check that says on how many keys porcupine agreed, or "".
+func secondOpinion(c checker.Result) string {
+	at := slices.IndexFunc(c.Notes, func(note string) bool { return strings.HasPrefix(note, "porcupine came to the same verdict") })
+	if at < 0 {
+		return ""
+	}
+	return c.Notes[at]
+}
 
 // porcupinePage returns the place of porcupine's picture for the n-th witness of
 // linearizability, counted from 0, inside of a run directory.

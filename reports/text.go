@@ -9,6 +9,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // Summary writes the result of a run in about 20 lines: the verdict, the first
@@ -79,7 +80,7 @@ func writeFoot(b *paragraphs, r Run) {
 		fmt.Fprintf(b, "        %s\n", next.Line)
 	}
 	if _, err := os.Stat(r.Dir.Report()); err == nil { // the report is missing if the disk is full
-		fmt.Fprintf(b, "Report  %s\n", r.Dir.Report())
+		fmt.Fprintf(b, "Report  %s\n", words.Name(r.Dir.Report()))
 	}
 	fmt.Fprintf(b, "Rerun   %s\n", Rerun(r))
 	if again := AsRun(r); again != "" {
@@ -108,6 +109,9 @@ func Text(w io.Writer, r Run) error {
 		line := fmt.Sprintf("%s %s: %s", symbolOf(c.Verdict), c.Name, showControls(c.Reason))
 		if len(c.Anomalies) > 0 && c.Verdict == r.Results.Verdict {
 			line = fmt.Sprintf("%s %s: see above", symbolOf(c.Verdict), c.Name)
+		}
+		if second := secondOpinion(c); second != "" {
+			line += "; " + second
 		}
 		fmt.Fprintln(&b, b.wrap(line, 2))
 	}

@@ -244,7 +244,7 @@ func describeIntent(r Run) string {
 // describePurpose describes what the plan should show, and whether the run
 // showed it.
 func describePurpose(r Run) string {
-	text := showControls(r.Plan.Title)
+	text := showControls(strings.Join(strings.Fields(r.Plan.Title), " "))
 	if text != "" {
 		text = "The plan: " + strings.TrimSuffix(text, ".") + "."
 	}

@@ -230,7 +230,7 @@ func JudgeWithForms(anomalies, models []string) Verdict {
 	v.Besides = v.RefutedByForm
 	v.AlsoRefuted = slices.DeleteFunc(slices.Concat(v.Refuted, v.AlsoRefuted), func(m string) bool { return slices.Contains(told.Refuted, m) })
 	slices.Sort(v.AlsoRefuted)
-	v.Refuted = told.Refuted
+	v.Refuted, v.Also = told.Refuted, v.AlsoRefuted
 	return v
 }
 

@@ -205,6 +205,7 @@ func (l *linear) explainKeys(stop *atomic.Bool, h *history.History, t *history.T
 // drawWitnesses adds porcupine's picture of the whole key to each witness. If the key is
 // too hard for porcupine, the picture has only the operations of the witness.
 func drawWitnesses(all []*witness) {
+	defer func() { _ = recover() }() // a violation stands without its picture
 	byKey := map[string][]byte{}
 	for _, w := range all {
 		if _, drawn := byKey[w.key]; !drawn {

@@ -110,7 +110,9 @@ func (s *shrinker[S, In, Out]) earliestWitness(sc *timeline) *witness {
 				small.culprit = s.culprit
 				w := past.buildWitness(small, sc)
 				for n := range w.ops {
-					w.ops[n].at = s.origin[w.ops[n].at]
+					if at := w.ops[n].at; at >= 0 { // the others only support the explanation
+						w.ops[n].at = s.origin[at]
+					}
 				}
 				return w
 			}

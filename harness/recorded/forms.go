@@ -19,8 +19,8 @@ func otherSpelling(_ context.Context, j *judgement) []doubt {
 	if !j.invalid() || !slices.Contains(models, j.m.Name) {
 		return nil
 	}
-	s := speller{t: j.t, one: holdsOne(j.m.Name), alike: map[string][]int{}, forms: map[string]map[string]given{}, exact: map[string]bool{},
-		values: map[int]json.RawMessage{}, keys: map[string]string{}, errors: indexes{}}
+	s := speller{t: j.t, one: holdsOne(j.m.Name), alike: map[string][]int{}, forms: map[string]map[string][]given{}, exact: map[string]bool{},
+		values: map[int]json.RawMessage{}, keys: map[string]string{}, unclear: indexes{}}
 	for key, name := range j.t.Keys {
 		s.alike[jsonvalue.Plain(name)] = append(s.alike[jsonvalue.Plain(name)], key)
 	}
@@ -35,22 +35,22 @@ func otherSpelling(_ context.Context, j *judgement) []doubt {
 		if v := s.values[e.Index]; v != nil {
 			e.Value = v
 		}
-	}).withKeys(s.keys).withUnknown(s.errors)
+	}).withKeys(s.keys).withUnknown(s.unclear)
 	return []doubt{s.first}
 }
 
 // speller finds what the answers of a history were meant to be.
 type speller struct {
 	t     *history.Table
-	one   bool                        // an object holds one value
-	alike map[string][]int            // the keys, by jsonvalue.Plain
-	forms map[string]map[string]given // by the plain key and value
-	exact map[string]bool             // the values that were given to the current key
+	one   bool                          // an object holds one value
+	alike map[string][]int              // the keys, by jsonvalue.Plain
+	forms map[string]map[string][]given // by the plain key and value
+	exact map[string]bool               // the values that were given to the current key
 
-	first  doubt
-	values map[int]json.RawMessage // by event: its value, respelled
-	keys   map[string]string       // the keys that mean another one
-	errors indexes                 // the answers that are errors
+	first   doubt
+	values  map[int]json.RawMessage // by event: its value, respelled
+	keys    map[string]string       // the keys that mean another one
+	unclear indexes                 // the answers that are errors, or may mean several values
 }
 
 // given is a value in the argument of an operation.
@@ -143,7 +143,10 @@ func (s *speller) meant(key int, e *history.Event, v string) string {
 		return v
 	}
 	name := s.t.Keys[key]
-	g := s.formsOf(jsonvalue.Plain(name))[jsonvalue.Plain(v)]
+	g, unique := closest(s.formsOf(jsonvalue.Plain(name))[jsonvalue.Plain(v)], key, v)
+	if g.event != nil && !unique && e.Kind != history.Invoke {
+		s.unclear[e.Index] = true
+	}
 	if g.event == nil && mayContain(v) {
 		s.eachGiven(key, func(part given) {
 			if contains(v, part.value) {
@@ -153,7 +156,7 @@ func (s *speller) meant(key int, e *history.Event, v string) string {
 	}
 	switch {
 	case g.event == nil && e.F != "cas" && strings.HasPrefix(v, `"`) && provesNothing.MatchString(v):
-		s.errors[e.Index] = true
+		s.unclear[e.Index] = true
 		s.doubt(e, "value: %.60s looks like an error, and nobody wrote it; want the status fail for a read without an answer", v)
 		return v
 	case g.event == nil:
@@ -170,14 +173,34 @@ func (s *speller) meant(key int, e *history.Event, v string) string {
 	return g.value
 }
 
+// closest chooses among the given values that have the plain form of v. It prefers the
+// same key, and then the same digits. unique is false if another value is as close.
+func closest(alike []given, key int, v string) (g given, unique bool) {
+	for _, near := range []func(given) bool{
+		func(g given) bool { return g.key == key },
+		func(g given) bool { return g.value == v || g.value == otherForm(v) },
+	} {
+		if slices.ContainsFunc(alike, near) {
+			alike = slices.DeleteFunc(slices.Clone(alike), func(g given) bool { return !near(g) })
+		}
+	}
+	if len(alike) == 0 {
+		return given{}, false
+	}
+	return alike[0], len(alike) == 1
+}
+
 // formsOf returns the values that were given to the keys with this plain form.
-func (s *speller) formsOf(plainKey string) map[string]given {
+func (s *speller) formsOf(plainKey string) map[string][]given {
 	if s.forms[plainKey] == nil {
-		s.forms[plainKey] = map[string]given{}
+		s.forms[plainKey] = map[string][]given{}
 		for _, key := range s.alike[plainKey] {
 			s.eachGiven(key, func(g given) {
 				for _, form := range jsonvalue.PlainForms(g.value) {
-					s.forms[plainKey][form] = g
+					alike := s.forms[plainKey][form]
+					if !slices.ContainsFunc(alike, func(known given) bool { return known.key == g.key && known.value == g.value }) {
+						s.forms[plainKey][form] = append(alike, g)
+					}
 				}
 			})
 		}

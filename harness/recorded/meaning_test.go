@@ -96,6 +96,11 @@ func TestMeaning(t *testing.T) {
 		{"JSON in Windows-1252", `{"client":"kim","op":"write","key":"M` + "\xfc" + `ller","value":1,"start":1,"end":2,"status":"ok"}`, recorded.Options{}, "unknown", "not UTF-8"},
 		{"clients in Windows-1252", "client;op;value;start;end;status\nM\xfcller;write;1;1;2;ok\nM\xf6ller;read;1;1;2;ok\n", recorded.Options{}, "unknown", "client: "},
 		{"an identifier with an exponent", "client,op,key,value,start,end,status\nkim,write,4.07E+15,1,1,2,ok\n", recorded.Options{}, "unknown", "spreadsheet"},
+		{"a value that pandas has rounded", "client,op,value,start,end,status\nkim,write,1.152921504606847e+18,1,2,ok\n", recorded.Options{}, "unknown", "shortened"},
+		{"a witness with a supporting call", `
+{:process 2, :type :invoke, :f :cas, :value [1 1]} {:process 0, :type :invoke, :f :read, :value nil}
+{:process 0, :type :ok, :f :read, :value 1} {:process 2, :type :ok, :f :cas, :value [1 1]}
+{:process 0, :type :invoke, :f :cas, :value [2 1]} {:process 0, :type :fail, :f :cas, :value [2 1], :refusal :unmet}`, recorded.Options{Nil: "absent"}, "invalid", "Its writer"},
 		{"an identifier with an exponent, in JSON", `{"client":"kim","op":"write","key":"4.07E+15","value":1,"start":1,"end":2,"status":"ok"}`, recorded.Options{}, "unknown", "spreadsheet"},
 		{"identifiers with 15 digits and zeros", "client;op;key;value;start;end;status\nkim;write;k;40712345678901200;1;2;ok\nkim;read;k;40712345678901200;3;4;ok\n", recorded.Options{}, "unknown", "spreadsheet"},
 		{"times with an exponent", "client,op,value,start,end,status\nkim,write,1,1.7665E+18,1.7665E+18,ok\n", recorded.Options{}, "unknown", "spreadsheet"},

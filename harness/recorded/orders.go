@@ -76,10 +76,16 @@ func addOrder(orders map[string][]string, d *json.Decoder) error {
 	if err := d.Decode(&values); err != nil {
 		return err
 	}
+	if values == nil {
+		return fmt.Errorf("key %s has null; want a list of its values, the oldest first", key)
+	}
 	order, seen := []string{}, map[string]bool{}
 	for _, v := range values {
 		if v, err = history.Canonical(v); err != nil {
 			return fmt.Errorf("key %s: %w", key, err)
+		}
+		if string(v) == "null" && len(order) > 0 {
+			return fmt.Errorf("key %s has null after another value; want null only as the initial value", key)
 		}
 		if seen[string(v)] {
 			return fmt.Errorf("key %s has the value %.60s twice; want each value once, the oldest first", key, v)

@@ -41,6 +41,8 @@ func TestCertainVerdictsStand(t *testing.T) {
 		{"a timeout as fail", `a write "x" 1 timeout; a read "x" 1`, stale, "", "may have happened, it is valid"},
 		{"two doubts", `a read "y" 0; a write "x" 1 timeout; a read "x" 1`, stale, "", "may have happened and with --init '0', it is valid"},
 		{"numbers as texts", `a write "x" 1; a read "x" "1"; a cas "x" ["1",2]`, `; a read "x" "1"`, "", "seem to, it is valid"},
+		{"texts with the same number", `a write "x" "007"; a cas "x" ["007","7"]; a write "y" "07"; a read "x" 7`, stale, "", "seem to, it is valid"},
+		{"a first value hides a read of nil", `a read "x" 0; a write "x" 5; a read "x" null`, stale, "", "(which ignores reads of nil"},
 		{"keys as texts", `a write 1 5; a read "1" 5`, `; a write 1 6; a read "1" 5`, "", "keys are the same, it is valid"},
 		{"keys in values", `a write - "x=1"; a write - "y=1"; a read - "x=1"`, `; a write - "x=2"; a read - "x=1"`, "", "with these keys, it is valid"},
 		{"lost values", `a write "y" 1; a write "x" "NaN"; a read "x" 3`, stale, "", "such values, it is valid"},

@@ -80,7 +80,7 @@ func TestVersionOrders(t *testing.T) {
 		t.Error("read a file that does not exist")
 	}
 	for text, want := range map[string]string{`{"5":[1, 2],"x":["a"]}`: `5: 1 2; "x": "a"`, `[1]`: "", `{"5":1}`: "",
-		`null`: "", `{"5":[2,1],"5":[1,2]}`: "", `{"x":[1],"\"x\"":[2]}`: "", `{"5":[1],"5.0":[2]}`: ""} {
+		`null`: "", `{"5":null}`: "", `{"5":[1,null]}`: "", `{"5":[2,1],"5":[1,2]}`: "", `{"x":[1],"\"x\"":[2]}`: "", `{"5":[1],"5.0":[2]}`: ""} {
 		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}

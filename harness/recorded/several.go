@@ -34,7 +34,7 @@ func (o Options) checkEach(ctx context.Context, f *history.File, several *severa
 		res, err := Check(ctx, f, trial)
 		verdicts[res.Verdict] = true
 		if err != nil && len(res.Checks) == 0 {
-			answers = append(answers, "as "+model+", it cannot be judged")
+			answers = append(answers, "as "+model+", it is refused, or needs another option")
 		} else {
 			answers = append(answers, fmt.Sprintf("as %s, it is %s", model, res.Verdict))
 		}

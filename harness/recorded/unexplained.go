@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/capstan-dev/capstan/checker/linear"
 	"github.com/capstan-dev/capstan/checker/txn"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
@@ -125,11 +126,19 @@ func meansNothing(_ context.Context, j *judgement) (all []doubt) {
 		default:
 			d.question = fmt.Sprintf("nobody had written %s, so perhaps each register began with it; "+
 				"if it did, say so with --init '%[1]s', else use --nil absent", word)
-			d.other, d.answer = j.withInit(word), "with --init '"+word+"'"
+			d.other, d.answer = j.withInit(word), "with --init '"+word+"'"+j.ignoresNil()
 		}
 		all = append(all, d)
 	}
 	return all
+}
+
+// ignoresNil returns a warning if --init would also leave out some reads.
+func (j *judgement) ignoresNil() string {
+	if (Options{Nil: linear.NilWildcard}).ignoredReads(j.m, j.t) == 0 {
+		return ""
+	}
+	return " (which ignores reads of nil, unless you add --nil absent)"
 }
 
 // isNilWord reports whether some systems or clients write this answer if there is
@@ -174,7 +183,7 @@ func wasEmpty(_ context.Context, j *judgement) []doubt {
 	init := initOf(content)
 	question := fmt.Sprintf("nobody had %s what the first answers contain, so perhaps the store was not empty at first; "+
 		"if it was not, say so with --init '%s', else use %s", what, init, empty)
-	return []doubt{{question: question, other: j.withInit(init), answer: "with this --init", farFetched: true}}
+	return []doubt{{question: question, other: j.withInit(init), answer: "with this --init" + j.ignoresNil(), farFetched: true}}
 }
 
 // initOf returns the value of --init that gives each key its content.

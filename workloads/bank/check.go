@@ -125,6 +125,7 @@ func (b bank) result(found *checker.Finds, d figures, audited finding) (checker.
 	case audited.doubt != "":
 		res.Verdict, res.Reason = checker.Unknown, audited.doubt
 	case audited.skipped != "":
+		res.Reason += "; lost transfers could not be seen"
 		res.Notes = []string{"the check did not look for lost transfers: " + audited.skipped}
 	}
 	return res, err
