@@ -11,17 +11,29 @@ import (
 
 // These are porcupine's budgets, in the steps of spec.SecondOpinion.
 const (
-	keySteps     = 500_000   // for all keys of a check together
 	witnessSteps = 4_000_000 // for each witness
 	pictureSteps = 200_000   // for the picture of a whole key
 	mostDrawn    = 2000      // operations in a picture; a browser is slow with more
 )
 
+// keySteps returns porcupine's budget for all keys of a history together. A large history
+// gets less, because porcupine's garbage adds to a peak of memory that is already high.
+func keySteps(calls int) int64 {
+	if calls > 100_000 {
+		return 150_000
+	}
+	return 500_000
+}
+
 // askPorcupine lets porcupine judge the decided keys again, the shortest first. A key can
 // take exponential time, so at first each one gets only a few times the least that it needs.
 // The keys take turns, so that the result does not depend on the speed of the machine.
 func (r *keyDecider) askPorcupine() {
-	left, waiting := int64(keySteps), r.shortestFirst()
+	calls := 0
+	for i := range r.results {
+		calls += r.results[i].counts.calls
+	}
+	left, waiting := keySteps(calls), r.shortestFirst()
 	var s spare
 	for times := int64(4); len(waiting) > 0; times *= 8 {
 		var again []int

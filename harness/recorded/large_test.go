@@ -101,7 +101,7 @@ func TestRegistersLeaveLittleGarbage(t *testing.T) {
 		if each := own / calls; each > most {
 			t.Errorf("%s: allocated %d bytes for each call, want at most %d", format, each, most)
 		}
-		const porcupine = 20 << 20 // its budget does not grow with the history
+		const porcupine = 8 << 20 // its budget does not grow with the history
 		if format == "json" && allocated() > own+porcupine {
 			t.Errorf("porcupine allocated more than %d MiB", porcupine>>20)
 		}
