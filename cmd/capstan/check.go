@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"math/big"
 	"os"
 	"path/filepath"
@@ -53,6 +54,9 @@ Without --model, capstan checks a run directory as its workload requires, or as
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return usage("check needs at least one file or run directory")
+			}
+			if certificate != "" {
+				o.Certificates = io.Discard // until the file is open, so that a model without one refuses it now
 			}
 			if err := f.parse(&o); err != nil {
 				return usage("%w", err)
@@ -158,7 +162,9 @@ func (a *app) check(files []string, o recorded.Options, report string, asJSON bo
 		code := cmp.Or(verdictCode(res.Verdict), requiredCode(res))
 		if err != nil {
 			fmt.Fprintf(a.err, "error: %v\n", err)
-			if code != exitInvalid {
+			if errors.As(err, new(*exitError)) {
+				code = codeOf(err)
+			} else if code != exitInvalid {
 				code = fileCode(err)
 			}
 		}

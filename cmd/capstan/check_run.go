@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/spf13/pflag"
@@ -22,17 +21,19 @@ import (
 // checkFolderFlags returns an error if a path is a folder that brings its own checks, and a
 // flag is set that these would ignore.
 func checkFolderFlags(flags *pflag.FlagSet, paths []string) (err error) {
+	hasModel := flags.Lookup("model").Value.String() != ""
 	flags.VisitAll(func(f *pflag.Flag) {
 		if !f.Changed || slices.Contains([]string{"json", "timeout", "memory"}, f.Name) {
 			return
 		}
-		forRun := flags.Lookup("model").Value.String() != "" || slices.Contains([]string{"model", "consistency", "certificate", "report"}, f.Name)
+		forRun := hasModel || slices.Contains([]string{"model", "consistency", "certificate", "report"}, f.Name)
 		forEtcd := f.Name == "consistency" && f.Value.String() == "linearizable"
 		for _, path := range paths {
 			if _, isRun := runDirOf(path); isRun && !forRun {
 				err = usage("--%s needs --model, because %s is a run, whose workload chooses the checks", f.Name, words.Name(path))
 			} else if !isRun && etcdreport.Is(path) && !forEtcd {
-				err = usage("--%s does not go with %s, a report of etcd's robustness tests; --timeout, --memory and --json do", f.Name, words.Name(path))
+				err = usage("--%s does not go with %s, a report of etcd's robustness tests; --timeout, --memory and --json do",
+					f.Name, words.Name(path))
 			}
 		}
 	})
@@ -49,7 +50,7 @@ func (a *app) checkRun(dir string, o recorded.Options, step func(string)) (repor
 			return run.Results, err
 		}
 		if !slices.ContainsFunc(run.Results.Checks, func(c checker.Result) bool { return c.Name == consistency.Linearizable }) {
-			err = fmt.Errorf("%s: --certificate needs --model, because the workload %s has no check of linearizability", dir, run.Plan.Workload)
+			err = usage("%s: --certificate needs --model, because the workload %s has no check of linearizability", dir, run.Plan.Workload)
 			return recorded.Unread(dir, err), err
 		}
 		_, _, err = a.checkHistory(dir, o, "", step)

@@ -48,9 +48,6 @@ func (a *app) withCertificates(file string, histories []string, o recorded.Optio
 	if werr != nil {
 		return withCode(exitData, fmt.Errorf("write certificate: %w", werr))
 	}
-	if err == nil && f.Size() == 0 {
-		fmt.Fprintf(a.err, "note: %s is empty: %s\n", file, onlyLinearizable)
-	}
 	return err
 }
 

@@ -25,7 +25,11 @@ func transactionQuestions() []question {
 			return ask(ctx, j)
 		}
 	}
-	return []question{after(isolation.GarbageRead, unclearReads), after(isolation.GarbageRead, hadContent), after(isolation.G1a, mayHaveHappened)}
+	return []question{
+		after(isolation.GarbageRead, unclearReads),
+		after(isolation.GarbageRead, hadContent),
+		after(isolation.G1a, mayHaveHappened),
+	}
 }
 
 // unclearReads doubts a value that nobody wrote, if it probably means another value, or none.
@@ -132,9 +136,7 @@ func (j *judgement) beganWithElements(l *txn.Log) []doubt {
 	if len(content) == 0 {
 		return nil
 	}
-	init := initOf(content)
-	return []doubt{{other: j.withInit(init), answer: "with this --init", question: fmt.Sprintf("nobody had added what the first answers contain, "+
-		"so perhaps the store was not empty at first; if it was not, say so with --init '%s', else use --init '{}'", init)}}
+	return []doubt{j.notEmpty(content, "added", "--init '{}'")}
 }
 
 // beganWithValues returns a doubt if all values that nobody wrote were read before the first
@@ -174,7 +176,5 @@ func (j *judgement) beganWithValues(l *txn.Log) []doubt {
 	if len(first) == 0 {
 		return nil
 	}
-	init := initOf(first)
-	return []doubt{{other: j.withInit(init), answer: "with this --init", question: fmt.Sprintf("nobody had written what the first answers contain, "+
-		"so perhaps the registers had values at first; if they had, say so with --init '%s', else use --init null", init)}}
+	return []doubt{j.notEmpty(first, "written", "--init null")}
 }

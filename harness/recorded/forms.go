@@ -15,7 +15,8 @@ import (
 // written differently. For example, some clients write the number 5 and read the text "5".
 // To the check, nobody wrote such a value. The same is true for keys.
 func otherSpelling(_ context.Context, j *judgement) []doubt {
-	models := []string{"register", "cas-register", "fifo-queue", "unordered-queue", "stack", "total-queue", "list", "grow-set", "set", "set-full", "broadcast"}
+	models := []string{"register", "cas-register", "fifo-queue", "unordered-queue", "stack", "total-queue",
+		"list", "grow-set", "set", "set-full", "broadcast"}
 	if !j.invalid() || !slices.Contains(models, j.m.Name) {
 		return nil
 	}

@@ -159,8 +159,8 @@ func (o Options) checkUse(model string) error {
 		case "init":
 			users = "registers, sets, lists, queues and counters"
 		case "without", "certificate":
-			return fmt.Errorf("--%s is for checks of linearizability, not for %s; use --model txn for transactions, and --model grow-set for sets",
-				option.flag, checked)
+			return fmt.Errorf("--%s is for checks of linearizability, not for %s; "+
+				"use --model txn for transactions, and --model grow-set for sets", option.flag, checked)
 		}
 		return fmt.Errorf("--%s is for %s, not for %s", option.flag, users, model)
 	}

@@ -228,5 +228,6 @@ func (j *judgement) ask(o outcome) error {
 	if o.doubts[0].event != nil { // the other questions name an option themselves
 		j.o.note("if the history means exactly what it says, use --as-written")
 	}
-	return o.doubts[0].asError(fmt.Sprintf("%s. As written, the history is %s; %s", strings.Join(questions, "; also, "), j.result.Verdict, other))
+	question := strings.Join(questions, "; also, ")
+	return o.doubts[0].asError(fmt.Sprintf("%s. As written, the history is %s; %s", question, j.result.Verdict, other))
 }

@@ -38,7 +38,8 @@ func lostValues(_ context.Context, j *judgement) []doubt {
 	}
 	e := &j.h.Events[at]
 	d := doubt{event: e, answer: "without the calls that have such values", question: fmt.Sprintf(
-		"value: %.60s has lost its value or letters of it, so different values may have become equal; want the value that the client sent", e.Value)}
+		"value: %.60s has lost its value or letters of it, so different values may have become equal; "+
+			"want the value that the client sent", e.Value)}
 	if !j.invalid() {
 		d.answer = "with the values that were lost"
 		return []doubt{d}

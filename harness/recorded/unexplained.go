@@ -119,7 +119,8 @@ func meansNothing(_ context.Context, j *judgement) (all []doubt) {
 		d := doubt{other: j.withNull(answers[word]), answer: "if " + word + " means null"}
 		switch {
 		case !register:
-			d.question = fmt.Sprintf("nobody added %s, so this answer may mean that there was no element; if it does, write null in its place", word)
+			d.question = fmt.Sprintf("nobody added %s, so this answer may mean that there was no element; "+
+				"if it does, write null in its place", word)
 		case deleted:
 			d.question = fmt.Sprintf("nobody wrote %s, so this answer may mean that there was no value; "+
 				"if it does, write null in its place, else use --nil absent", word)
@@ -180,10 +181,18 @@ func wasEmpty(_ context.Context, j *judgement) []doubt {
 	if len(content) == 0 || register && isNilWord(content[""]) { // see meansNothing
 		return nil
 	}
+	d := j.notEmpty(content, what, empty)
+	d.answer, d.farFetched = d.answer+j.ignoresNil(), true
+	return []doubt{d}
+}
+
+// notEmpty returns the doubt that the keys began with some content. what is the verb that
+// gives content, and empty is the option that says that there was none.
+func (j *judgement) notEmpty(content map[string]string, what, empty string) doubt {
 	init := initOf(content)
 	question := fmt.Sprintf("nobody had %s what the first answers contain, so perhaps the store was not empty at first; "+
 		"if it was not, say so with --init '%s', else use %s", what, init, empty)
-	return []doubt{{question: question, other: j.withInit(init), answer: "with this --init" + j.ignoresNil(), farFetched: true}}
+	return doubt{question: question, other: j.withInit(init), answer: "with this --init"}
 }
 
 // initOf returns the value of --init that gives each key its content.

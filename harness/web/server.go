@@ -209,7 +209,8 @@ func (s *Server) serveFile(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	if path.Base(dir) == "porcupine" && path.Ext(name) == ".html" && s.isRun(path.Dir(dir)) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		w.Header().Add("Content-Security-Policy", "sandbox allow-scripts; default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'")
+		w.Header().Add("Content-Security-Policy",
+			"sandbox allow-scripts; default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'")
 	}
 	http.ServeFileFS(w, r, s.root.FS(), name)
 }

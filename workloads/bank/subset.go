@@ -109,7 +109,8 @@ func (s *subsets) search(ctx context.Context, i int, left []int64) (bool, error)
 	if i == len(s.moves) {
 		return true, nil
 	}
-	if s.work--; s.work < 0 {
+	s.work--
+	if s.work < 0 {
 		return false, errTooMany
 	}
 	if ctx.Err() != nil {

@@ -67,7 +67,10 @@ func replicaOf(x *call) replica {
 func (c *check) judgeDiverged(e *element) {
 	if e.certain || c.o.Linearizable {
 		c.addAnomaly("diverged", e.explainDiverged(), e.add, e.by, e.had, e.behind)
-	} else if c.d.Found["diverged"]++; c.late == "" {
+		return
+	}
+	c.d.Found["diverged"]++
+	if c.late == "" {
 		c.late = e.explainDiverged()
 	}
 }

@@ -124,7 +124,8 @@ func forPorcupine[S, In, Out any](m Model[S, In, Out], ops []Op[In, Out]) (porcu
 		return completed(m), history
 	}
 	nondeterministic := withCrashes(m)
-	return nondeterministic.ToModel(), append(history, porcupine.Operation{ClientId: len(ops), Input: (*Op[In, Out])(nil), Call: last + 1, Return: Never})
+	marker := porcupine.Operation{ClientId: len(ops), Input: (*Op[In, Out])(nil), Call: last + 1, Return: Never}
+	return nondeterministic.ToModel(), append(history, marker)
 }
 
 func completed[S, In, Out any](m Model[S, In, Out]) porcupine.Model {
