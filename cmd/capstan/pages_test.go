@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -111,9 +112,24 @@ type reader struct {
 	dir string
 }
 
+// copyExamples begins again if a file vanishes, because the tests of the examples run at the
+// same time, and put files beside them for a moment.
+func copyExamples(to string) (err error) {
+	for range 10 {
+		err = os.CopyFS(to, os.DirFS("../../examples"))
+		if !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+		if err := os.RemoveAll(to); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
 func newReader(t *testing.T, p manualPage) reader {
 	r := reader{t, t.TempDir()}
-	if err := os.CopyFS(filepath.Join(r.dir, "examples"), os.DirFS("../../examples")); err != nil {
+	if err := copyExamples(filepath.Join(r.dir, "examples")); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range regexp.MustCompile("`([a-z]+\\.[a-z]+)`:\n\n```[a-z]*\n([^`]*)").FindAllStringSubmatch(p.text, -1) {
