@@ -259,9 +259,9 @@ func (s *suite) testLostAnswers(t T) {
 	}
 }
 
-// rounds is the number of times that the whole test runs. A protocol with its
+// rounds is the most times that the whole test runs. A protocol with its
 // own frames, such as HTTP/2, does not send the same answers each time.
-const rounds = 4
+const rounds = 16
 
 func (s *suite) loseAnswer(t T, watcher io.Closer, p probe, w lossMode) {
 	x := s.firstCall(t, watcher, p)
