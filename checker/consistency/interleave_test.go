@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/capstan-dev/capstan/checker/internal/ranks"
 )
 
 // hasOrder tries all orders of some steps, and all choices of the crashed ones.
@@ -104,7 +106,7 @@ func TestAmbiguousReadsAgainstAllOrders(t *testing.T) {
 func laggingRegisters(r *rand.Rand, n, clients, keys, values int) []step {
 	var steps []step
 	states := [][]int32{make([]int32, keys)}
-	seen, process, free := make([]int, clients), positions(clients), make([]int64, clients)
+	seen, process, free := make([]int, clients), ranks.Upto(clients), make([]int64, clients)
 	for now := int64(100); len(steps) < n; now += 10 {
 		c := r.IntN(clients)
 		if free[c] >= now {

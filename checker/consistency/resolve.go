@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
+	"github.com/capstan-dev/capstan/checker/internal/ranks"
 	txngraph "github.com/capstan-dev/capstan/checker/internal/txn/graph"
 )
 
@@ -48,7 +50,7 @@ func (c *classifier) resolve(steps []step, patience int) {
 	err := c.orderKeys(steps, sources, patience)
 	c.judgeChoice(steps, sources)
 	if err == nil && c.states[Sequential] == open {
-		err = c.orderGroups(steps, [][]int32{positions(len(steps))}, sources, patience)
+		err = c.orderGroups(steps, [][]int32{ranks.Upto(len(steps))}, sources, patience)
 		if err == nil {
 			c.markHolds(Sequential)
 		}
@@ -56,14 +58,6 @@ func (c *classifier) resolve(steps []step, patience int) {
 	if err != nil && c.states[Sequential] == open {
 		c.recordDecision(Sequential, nil, err)
 	}
-}
-
-func positions(n int) []int32 {
-	all := make([]int32, n)
-	for i := range all {
-		all[i] = int32(i)
-	}
-	return all
 }
 
 // orderKeys searches for an order of each key alone.
@@ -89,16 +83,16 @@ func (c *classifier) orderGroups(steps []step, groups [][]int32, sources []int32
 	for limit := firstPatience; limit <= patience && len(groups) > 0; limit <<= 4 {
 		var left [][]int32
 		for _, group := range groups {
-			some := pick(steps, group)
+			some := spec.Pick(steps, group)
 			order, why := newInterleaving(some, c.init).find(c.ctx, limit, memory)
 			if why == nil {
-				why = replay(steps, group, pick(group, order), c.init, sources)
+				why = replay(steps, group, spec.Pick(group, order), c.init, sources)
 			}
 			var unordered []int32
 			switch {
 			case why == nil || c.states[Sequential] != open:
 			case errors.Is(why, errNoOrder):
-				unordered = positions(len(some))
+				unordered = ranks.Upto(len(some))
 			case limit == briefPatience:
 				unordered = unorderedProcess(c.ctx, some, c.init, memory)
 			}
@@ -119,14 +113,6 @@ func (c *classifier) orderGroups(steps []step, groups [][]int32, sources []int32
 		return nil
 	}
 	return err
-}
-
-func pick[T any](all []T, positions []int32) []T {
-	some := make([]T, len(positions))
-	for n, i := range positions {
-		some[n] = all[i]
-	}
-	return some
 }
 
 // replay verifies an order of a group of steps, and notes which write each step saw.
@@ -173,6 +159,8 @@ func valueOf(steps []step, source, init int32) int32 {
 	return steps[source].Set
 }
 
+type processKey struct{ process, key int32 }
+
 // likelySources guesses which write each step saw: the one that its process knew last if
 // that fits, or else the latest one that fits.
 func likelySources(steps []step, init []int32) []int32 {
@@ -183,12 +171,11 @@ func likelySources(steps []step, init []int32) []int32 {
 			byKey[o.Key] = append(byKey[o.Key], int32(i))
 		}
 	}
-	type session struct{ process, key int32 }
-	known := map[session]int32{}
+	known := map[processKey]int32{}
 	sources := slices.Repeat([]int32{noRead}, len(steps))
 	for i := range steps {
 		o := &steps[i]
-		last, some := known[session{o.Process, o.Key}]
+		last, some := known[processKey{o.Process, o.Key}]
 		if !some {
 			last = initial
 		}
@@ -202,9 +189,9 @@ func likelySources(steps []step, init []int32) []int32 {
 			sources[i] = latestFitting(steps, o, byValue[keyValue{o.Key, o.See}], init[o.Key])
 		}
 		if !o.Crashed && o.Set != None {
-			known[session{o.Process, o.Key}] = int32(i)
+			known[processKey{o.Process, o.Key}] = int32(i)
 		} else if !o.Crashed && sources[i] != thinAir {
-			known[session{o.Process, o.Key}] = sources[i]
+			known[processKey{o.Process, o.Key}] = sources[i]
 		}
 	}
 	return sources

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/capstan-dev/capstan/checker/internal/ranks"
 )
 
 // lacksOrder reports whether some of the steps are enough to show that there is no order.
@@ -48,21 +50,22 @@ func shrinkUnordered(ctx context.Context, steps []step, kept, init []int32, memo
 	return withSources(steps, kept, false)
 }
 
-// withSources returns the kept steps, and the writes that these can have seen, without their
-// own conditions. For a probe, these writes need not happen, so the result has an order if all
-// steps have one. Otherwise, it is for readers, and lacks those writes of which a step can have seen many.
+// withSources returns the kept steps, and the writes that they can have seen. A cas among
+// these writes loses its condition.
+//
+// In a probe, the added writes are optional. So if a probe has no order, the whole history has
+// none. A witness, which is no probe, stays short: it adds the writes of a value only if they are few.
 func withSources(steps []step, kept []int32, probe bool) []step {
-	type session struct{ process, key int32 }
-	replaced, next := make([]int32, len(steps)), map[session]int32{}
+	replaced, next := make([]int32, len(steps)), map[processKey]int32{}
 	for i, o := range slices.Backward(steps) {
 		replaced[i] = int32(len(steps))
 		if o.Set == None || o.Crashed {
 			continue
 		}
-		if later, some := next[session{o.Process, o.Key}]; some {
+		if later, some := next[processKey{o.Process, o.Key}]; some {
 			replaced[i] = later
 		}
-		next[session{o.Process, o.Key}] = int32(i)
+		next[processKey{o.Process, o.Key}] = int32(i)
 	}
 	isKept := make([]bool, len(steps))
 	readers := map[keyValue][]int32{} // under None: those that accept many values
@@ -120,6 +123,6 @@ func withoutOrder(steps []step) (*trace, violation) {
 	if len(steps) > mostNamed {
 		told = append(told, fmt.Sprintf("and %d more", len(steps)-mostNamed))
 	}
-	return t, newViolation(Sequential, int32(len(steps)-1), positions(len(steps)),
+	return t, newViolation(Sequential, int32(len(steps)-1), ranks.Upto(len(steps)),
 		"%s. No order of these operations explains their results, whichever other writes come between them", strings.Join(told, "; "))
 }

@@ -130,7 +130,7 @@ func (d resultData) writeNotes() []string {
 	if !slices.Contains(d.Without, StepSecond) {
 		note := fmt.Sprintf("porcupine came to the same verdict on %s of %s", number.Text(d.Seconded), number.Of(d.Keys, "key"))
 		if d.Seconded < d.Keys-len(d.Undecided) {
-			note += fmt.Sprintf("; its budget of %s steps did not reach for more", number.Text(int(keySteps(d.Ops))))
+			note += fmt.Sprintf("; the others did not fit into its budget of %s steps", number.Text(int(keySteps(d.Ops))))
 		}
 		out = append(out, note)
 	}
