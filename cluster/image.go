@@ -76,3 +76,15 @@ func (i Image) At(release string) Image {
 	i.Version, i.Asked = release, true
 	return i
 }
+
+// ImageFacts describes an image that is present, and how it was obtained.
+type ImageFacts struct {
+	Ref string
+	// ID is the hash of the image's configuration. Digest is the hash of the
+	// manifest in the registry, if the image came from one.
+	ID, Digest string
+	// Origin is "present", "pulled" or "built".
+	Origin string
+	// Volumes are the paths at which the image declares volumes.
+	Volumes []string
+}

@@ -24,7 +24,6 @@ import (
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 	"github.com/capstan-dev/capstan/targets"
-	"github.com/capstan-dev/capstan/targets/deploy"
 )
 
 // Options describe how an experiment is run. The zero value is ready to use:
@@ -510,11 +509,11 @@ func (r *running) startCluster(ctx context.Context) (sys targets.System, isNew b
 	spec := r.Spec(filepath.Base(string(r.dir)), ForwardSteps(r.log, r.step))
 	spec.Keep = r.KeepCluster
 	if spec.OnKubernetes {
-		r.place = deploy.PlaceName()
+		r.place = targets.PlaceName()
 		spec.Place = r.place
 	}
 	if r.Topology.External && r.Guard != nil {
-		spec.Place = deploy.PlaceName()
+		spec.Place = targets.PlaceName()
 		release, err := r.Guard(r.Target, spec)
 		if err != nil {
 			return nil, false, err

@@ -46,57 +46,15 @@ type Spec struct {
 }
 
 // NodeSpec describes one node.
-type NodeSpec struct {
-	// Name is the node's host name and DNS alias.
-	Name string
-	// Ports are published on the engine's loopback interface.
-	Ports []int
-	// Server is the container that joins the holder's network. Server is nil
-	// for a bare node, which has only a holder.
-	Server *Server
-}
+type NodeSpec = cluster.NodeSpec
 
-// Server is the container of the system under test.
-type Server struct {
-	// Name is the name of the program, e.g. "postgres". Name is also the name
-	// of the log file.
-	Name string
-	// Image must be present, see Engine.EnsureImage.
-	Image           string
-	User            string
-	Env             []string
-	Entrypoint, Cmd []string
-	// Files are copied into the container before its first start.
-	Files []File
-	// Volumes are the paths at which volumes are mounted. The volumes are
-	// removed with the run.
-	Volumes []string
-	// StopSignal is the signal for a graceful shutdown, e.g. "SIGINT". If
-	// StopSignal is empty, the stop signal of the image is used.
-	StopSignal string
-	// Faketime is the file that libfaketime reads, as set by
-	// FAKETIME_TIMESTAMP_FILE. Faketime is empty for images without
-	// libfaketime.
-	Faketime string
-	// Memory (in bytes) and CPUs are the limits of the container. 0 means no
-	// limit.
-	Memory int64
-	CPUs   float64
-	// ShmSize is the size of /dev/shm in bytes; 0 is the engine's default.
-	ShmSize int64
-}
+// Server describes the container of the system under test.
+type Server = cluster.Server
 
-// File is a file to be copied into a container.
-type File struct {
-	Path    string
-	Mode    int64
-	Content []byte
-	// Source, if set, is used instead of Content. Source is read while the file
-	// is copied, so it may be large.
-	Source *io.SectionReader
-}
+// File describes a file to be copied into a container.
+type File = cluster.File
 
-func (f File) reader() *io.SectionReader {
+func contentOf(f File) *io.SectionReader {
 	if f.Source == nil {
 		return io.NewSectionReader(bytes.NewReader(f.Content), 0, int64(len(f.Content)))
 	}

@@ -31,27 +31,16 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/client"
+
+	"github.com/capstan-dev/capstan/cluster"
 )
 
 // connectTimeout is the time limit for the first request to the engine. A local
 // engine answers within a millisecond.
 const connectTimeout = 10 * time.Second
 
-// Error is a problem with the environment, with advice on how to solve it.
-type Error struct {
-	// Doing is the action that failed, for example "reach the nodes".
-	Doing  string
-	Err    error
-	Advice string
-}
-
-func (e *Error) Error() string { return e.Doing + ": " + e.Err.Error() }
-
-// Unwrap returns the cause.
-func (e *Error) Unwrap() error { return e.Err }
-
-// Hint returns the advice.
-func (e *Error) Hint() string { return e.Advice }
+// Error describes a problem with the environment.
+type Error = cluster.Error
 
 // Engine is a connection to a Docker engine.
 type Engine struct {

@@ -74,17 +74,8 @@ func applyUserImage(img Image) (_ Image, byUser bool) {
 	return its, true
 }
 
-// ImageFacts describes an image that is present, and how it was obtained.
-type ImageFacts struct {
-	Ref string
-	// ID is the hash of the image's configuration. Digest is the hash of the
-	// manifest in the registry, if the image came from one.
-	ID, Digest string
-	// Origin is "present", "pulled" or "built".
-	Origin string
-	// Volumes are the paths at which the image declares volumes.
-	Volumes []string
-}
+// ImageFacts describes an image that is present.
+type ImageFacts = cluster.ImageFacts
 
 // EnsureImage pulls or builds an image unless it is present.
 func (e *Engine) EnsureImage(ctx context.Context, img Image) (ImageFacts, error) {

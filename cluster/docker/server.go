@@ -213,7 +213,7 @@ var errNotRead = errors.New("the engine has stopped reading")
 func packFiles(to io.Writer, files []File) error {
 	w := tar.NewWriter(to)
 	for _, f := range files {
-		content := f.reader()
+		content := contentOf(f)
 		h := tar.Header{Name: path.Clean(f.Path)[1:], Mode: f.Mode, Size: content.Size()}
 		err := w.WriteHeader(&h)
 		if err == nil {

@@ -13,7 +13,7 @@ import (
 
 	core "k8s.io/api/core/v1"
 
-	"github.com/capstan-dev/capstan/cluster/docker"
+	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/internal/agent"
 	"github.com/capstan-dev/capstan/internal/agent/pod"
 	"github.com/capstan-dev/capstan/internal/task"
@@ -143,7 +143,7 @@ func (c *Client) adviseImage(s core.ContainerStatus, err error) error {
 	if s.Name == serverContainer {
 		return err
 	}
-	return &docker.Error{Doing: "start an agent", Err: errors.New(err.Error()), Advice: imageAdvice}
+	return &cluster.Error{Doing: "start an agent", Err: errors.New(err.Error()), Advice: imageAdvice}
 }
 
 // errSilent means that an agent has stopped answering, usually with its machine.
@@ -185,7 +185,7 @@ func (s *session) attachAgent(ctx context.Context, name string, p *core.Pod, con
 	}()
 	var protocol int
 	if err = a.Call(ctx, pod.VerbProtocol, agent.None{}, &protocol); err == nil && protocol != pod.Protocol {
-		err = &docker.Error{Doing: "start an agent", Err: fmt.Errorf("the image %s is from another release of capstan", s.c.AgentImage), Advice: imageAdvice}
+		err = &cluster.Error{Doing: "start an agent", Err: fmt.Errorf("the image %s is from another release of capstan", s.c.AgentImage), Advice: imageAdvice}
 	}
 	if err == nil {
 		err = s.leases.Start(ctx, s.alive, a)

@@ -35,7 +35,6 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/internal/agent"
 )
 
@@ -70,13 +69,13 @@ func Connect(ctx context.Context, where cluster.Kubernetes, log *slog.Logger) (*
 	c.AgentImage = cmp.Or(c.AgentImage, os.Getenv(agentImageVariable), DefaultAgentImage)
 	c.ClientsFrom = max(c.ClientsFrom, 1)
 	if err := c.loadConfig(); err != nil {
-		return nil, &docker.Error{Doing: "read the configuration of kubectl", Err: err, Advice: "set KUBECONFIG, or choose a context with --context"}
+		return nil, &cluster.Error{Doing: "read the configuration of kubectl", Err: err, Advice: "set KUBECONFIG, or choose a context with --context"}
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	var v version.Info
 	if err := send(ctx, c.api.Get().AbsPath("/version"), nil, &v); err != nil {
-		return nil, &docker.Error{Doing: "reach Kubernetes at " + c.Host, Err: err, Advice: "`kubectl version` must answer; --context chooses another cluster"}
+		return nil, &cluster.Error{Doing: "reach Kubernetes at " + c.Host, Err: err, Advice: "`kubectl version` must answer; --context chooses another cluster"}
 	}
 	c.Version = v.GitVersion
 	return c, nil

@@ -11,7 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/capstan-dev/capstan/cluster/docker"
+	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/internal/task"
 )
 
@@ -86,7 +86,7 @@ func (c *Client) explainRefusal(doing string, err error) error {
 	case err == nil:
 		return nil
 	case apierrors.IsForbidden(err) && strings.Contains(err.Error(), "PodSecurity"):
-		return &docker.Error{Doing: doing, Err: err, Advice: "the agents need NET_ADMIN for the network of their pod, which only the level privileged allows: " +
+		return &cluster.Error{Doing: doing, Err: err, Advice: "the agents need NET_ADMIN for the network of their pod, which only the level privileged allows: " +
 			"kubectl label namespace " + c.Namespace + " pod-security.kubernetes.io/enforce=privileged --overwrite"}
 	}
 	return fmt.Errorf("%s: %w", doing, err)
@@ -94,7 +94,7 @@ func (c *Client) explainRefusal(doing string, err error) error {
 
 // CheckAdmission asks by a dry run whether the namespace admits a pod with an agent.
 func (c *Client) CheckAdmission(ctx context.Context) error {
-	p := &core.Pod{ObjectMeta: meta.ObjectMeta{GenerateName: "capstan-"}, Spec: c.nodeSpec(docker.NodeSpec{Name: "n1", Server: &docker.Server{Image: c.AgentImage}}, nil)}
+	p := &core.Pod{ObjectMeta: meta.ObjectMeta{GenerateName: "capstan-"}, Spec: c.nodeSpec(cluster.NodeSpec{Name: "n1", Server: &cluster.Server{Image: c.AgentImage}}, nil)}
 	return c.explainRefusal("create a pod with an agent", send(ctx, c.pods(c.api.Post()).Param("dryRun", meta.DryRunAll), p, nil))
 }
 

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/internal/agent"
 	"github.com/capstan-dev/capstan/internal/agent/pod"
 	"github.com/capstan-dev/capstan/internal/task"
@@ -42,7 +41,7 @@ func (n *node) start(ctx context.Context) error {
 	return n.call(ctx, pod.VerbStart, pod.Server{Command: slices.Concat(s.Entrypoint, s.Cmd), Env: s.Env, User: s.User, StopSignal: s.StopSignal, Folders: s.Volumes}, nil)
 }
 
-func (n *node) put(ctx context.Context, f docker.File) (err error) {
+func (n *node) put(ctx context.Context, f cluster.File) (err error) {
 	if f.Source != nil {
 		if f.Content, err = io.ReadAll(io.NewSectionReader(f.Source, 0, f.Source.Size())); err != nil {
 			return fmt.Errorf("read the file for %s: %w", f.Path, err)
@@ -98,7 +97,7 @@ func (p processes) State(ctx context.Context, node string) (cluster.State, error
 }
 
 // PutFile writes a file to every server's container.
-func (k *Cluster) PutFile(ctx context.Context, f docker.File) error {
+func (k *Cluster) PutFile(ctx context.Context, f cluster.File) error {
 	return task.Each(k.nodes, func(n *node) error { return n.put(ctx, f) })
 }
 

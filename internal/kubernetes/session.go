@@ -17,7 +17,6 @@ import (
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/internal/agent"
 	"github.com/capstan-dev/capstan/internal/linknet"
 	"github.com/capstan-dev/capstan/internal/task"
@@ -137,14 +136,14 @@ func (s *session) joinLinks(ctx context.Context, node string, p *core.Pod, conta
 	}
 	if _, err := s.links.AddMember(ctx, &linknet.Member{Name: node, IP: addressOf(p), Agent: a}); err != nil {
 		a.Close()
-		return nil, &docker.Error{Doing: "prepare the pod's iptables", Err: err, Advice: "the kernel of the machine needs nf_tables or ip_tables, and the image of the agents needs iptables"}
+		return nil, &cluster.Error{Doing: "prepare the pod's iptables", Err: err, Advice: "the kernel of the machine needs nf_tables or ip_tables, and the image of the agents needs iptables"}
 	}
 	return a, nil
 }
 
 func (s *session) waitForLinks(ctx context.Context) error {
 	if err := s.links.WaitForLinks(ctx, false); err != nil {
-		return &docker.Error{Doing: "measure the network", Err: err, Advice: fmt.Sprintf(
+		return &cluster.Error{Doing: "measure the network", Err: err, Advice: fmt.Sprintf(
 			"a NetworkPolicy must allow UDP port %d among the nodes and the pod with the label %s=clients, and let this pod connect to the nodes", linknet.CanaryPort, labelRole)}
 	}
 	s.started.Store(true)

@@ -17,7 +17,6 @@ import (
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/internal/agent"
 	"github.com/capstan-dev/capstan/internal/agent/pod"
 	"github.com/capstan-dev/capstan/internal/task"
@@ -44,13 +43,13 @@ type node struct {
 	links, supervisor *agent.Pipe
 
 	mu     sync.Mutex
-	server docker.Server
+	server cluster.Server
 }
 
 // Start creates the pods of the nodes, and starts their servers. Each server must
 // have an Entrypoint, because Kubernetes does not tell that of an image. Start
 // waits until the cluster has room. If Start fails, it leaves nothing behind.
-func (c *Client) Start(ctx context.Context, run string, nodes []docker.NodeSpec) (*Cluster, error) {
+func (c *Client) Start(ctx context.Context, run string, nodes []cluster.NodeSpec) (*Cluster, error) {
 	if err := c.CheckRights(ctx, true); err != nil {
 		return nil, err
 	}
@@ -66,7 +65,7 @@ func (c *Client) Start(ctx context.Context, run string, nodes []docker.NodeSpec)
 	}
 }
 
-func (c *Client) startOnce(ctx context.Context, run string, nodes []docker.NodeSpec) (*Cluster, error) {
+func (c *Client) startOnce(ctx context.Context, run string, nodes []cluster.NodeSpec) (*Cluster, error) {
 	if err := c.CheckAdmission(ctx); err != nil {
 		return nil, err
 	}
@@ -145,7 +144,7 @@ func (k *Cluster) bringUp(ctx context.Context) error {
 func (k *Cluster) createNode(ctx context.Context, n *node, owner *job) (err error) {
 	p := &core.Pod{ObjectMeta: k.metadata(owner.Name+"-"+n.name, roleNode)}
 	p.OwnerReferences = []meta.OwnerReference{{APIVersion: owner.APIVersion, Kind: owner.Kind, Name: owner.Name, UID: owner.UID}}
-	p.Spec = k.c.nodeSpec(docker.NodeSpec{Name: n.name, Server: &n.server}, p.Labels)
+	p.Spec = k.c.nodeSpec(cluster.NodeSpec{Name: n.name, Server: &n.server}, p.Labels)
 	if err := send(ctx, k.c.pods(k.c.api.Post()), p, p); err != nil {
 		return k.c.explainRefusal("create the pod of "+n.name, err)
 	}
@@ -166,7 +165,7 @@ func (k *Cluster) createNode(ctx context.Context, n *node, owner *job) (err erro
 // nodeSpec returns the pod of a node. The first container copies capstan into a
 // volume, from which it runs as the supervisor in the image of the server. The pods
 // with the given labels are spread over the machines.
-func (c *Client) nodeSpec(n docker.NodeSpec, spread map[string]string) core.PodSpec {
+func (c *Client) nodeSpec(n cluster.NodeSpec, spread map[string]string) core.PodSpec {
 	mounts := []core.VolumeMount{{Name: "capstan", MountPath: pod.Folder}}
 	install := core.Container{
 		Name: "install", Image: c.AgentImage, ImagePullPolicy: core.PullIfNotPresent, VolumeMounts: mounts, Resources: smallResources("256Mi"),

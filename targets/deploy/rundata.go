@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -44,11 +43,8 @@ type RunData struct {
 // ErrNoPlace means that a node does not have the place for the run's data.
 var ErrNoPlace = errors.New("what the run created has not arrived")
 
-// PlaceName returns a new unique name. All systems accept this name for a
-// schema, a database or a table, and as a part of a key.
-func PlaceName() string {
-	return "capstan_" + time.Now().UTC().Format("20060102_150405") + "_" + strings.ToLower(rand.Text()[:4])
-}
+// PlaceName is the same as targets.PlaceName.
+func PlaceName() string { return targets.PlaceName() }
 
 // PlaceOf returns the name of the place that a request asks for, or a new name.
 func PlaceOf(spec targets.Spec) string {
