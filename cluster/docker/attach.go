@@ -17,7 +17,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/internal/linknet"
+	"github.com/capstan-dev/capstan/cluster/internal/linknet"
 	"github.com/capstan-dev/capstan/internal/suggest"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/go-connections/nat"
 
-	"github.com/capstan-dev/capstan/internal/agent/links"
-	"github.com/capstan-dev/capstan/internal/linknet"
+	"github.com/capstan-dev/capstan/cluster/internal/agent/links"
+	"github.com/capstan-dev/capstan/cluster/internal/linknet"
 )
 
 // newMember returns the member of the network for a node.

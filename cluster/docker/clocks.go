@@ -14,7 +14,7 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"github.com/capstan-dev/capstan/cluster"
-	onhost "github.com/capstan-dev/capstan/internal/agent/host"
+	onhost "github.com/capstan-dev/capstan/cluster/internal/agent/host"
 )
 
 // clockQueries is how often a node is asked for its time. The answer that took

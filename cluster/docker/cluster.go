@@ -21,8 +21,8 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/cluster/internal/linknet"
 	"github.com/capstan-dev/capstan/internal/agent"
-	"github.com/capstan-dev/capstan/internal/linknet"
 	"github.com/capstan-dev/capstan/internal/task"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
-	onhost "github.com/capstan-dev/capstan/internal/agent/host"
+	onhost "github.com/capstan-dev/capstan/cluster/internal/agent/host"
 )
 
 // DiskBacking is the storage for the servers' data volumes.

@@ -17,8 +17,8 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/internal/agent/links"
-	"github.com/capstan-dev/capstan/internal/linknet"
+	"github.com/capstan-dev/capstan/cluster/internal/agent/links"
+	"github.com/capstan-dev/capstan/cluster/internal/linknet"
 )
 
 // Exec runs a command in a container and returns its output and exit code.

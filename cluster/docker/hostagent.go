@@ -13,8 +13,8 @@ import (
 	"github.com/docker/docker/api/types/mount"
 
 	"github.com/capstan-dev/capstan/cluster"
+	onhost "github.com/capstan-dev/capstan/cluster/internal/agent/host"
 	"github.com/capstan-dev/capstan/internal/agent"
-	onhost "github.com/capstan-dev/capstan/internal/agent/host"
 	"github.com/capstan-dev/capstan/internal/task"
 )
 

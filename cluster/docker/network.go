@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/internal/agent/links"
-	"github.com/capstan-dev/capstan/internal/linknet"
+	"github.com/capstan-dev/capstan/cluster/internal/agent/links"
+	"github.com/capstan-dev/capstan/cluster/internal/linknet"
 )
 
 // Network cuts and shapes the links between nodes, and between the nodes and

@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"github.com/capstan-dev/capstan/cluster"
-	onhost "github.com/capstan-dev/capstan/internal/agent/host"
+	onhost "github.com/capstan-dev/capstan/cluster/internal/agent/host"
 )
 
 // stopTimeout is the time limit for a graceful shutdown.

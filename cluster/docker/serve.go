@@ -11,10 +11,10 @@ import (
 
 	"github.com/docker/docker/pkg/stdcopy"
 
+	"github.com/capstan-dev/capstan/cluster/internal/agent/host"
+	"github.com/capstan-dev/capstan/cluster/internal/agent/links"
+	"github.com/capstan-dev/capstan/cluster/internal/agent/pod"
 	"github.com/capstan-dev/capstan/internal/agent"
-	"github.com/capstan-dev/capstan/internal/agent/host"
-	"github.com/capstan-dev/capstan/internal/agent/links"
-	"github.com/capstan-dev/capstan/internal/agent/pod"
 )
 
 // agentLinger is how long an agent continues to run after the harness has died.

@@ -18,7 +18,7 @@ import (
 	"github.com/docker/docker/api/types/volume"
 
 	"github.com/capstan-dev/capstan/cluster"
-	onhost "github.com/capstan-dev/capstan/internal/agent/host"
+	onhost "github.com/capstan-dev/capstan/cluster/internal/agent/host"
 )
 
 // startServer creates and starts the container of the node's server.

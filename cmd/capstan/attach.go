@@ -13,10 +13,10 @@ import (
 
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/cluster/docker"
+	"github.com/capstan-dev/capstan/cluster/kubernetes"
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog/parts"
 	"github.com/capstan-dev/capstan/harness/live"
-	"github.com/capstan-dev/capstan/internal/kubernetes"
 	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 )

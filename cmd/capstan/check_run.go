@@ -8,10 +8,10 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/checker/consistency"
+	"github.com/capstan-dev/capstan/cmd/internal/etcdreport"
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
 	"github.com/capstan-dev/capstan/harness/recorded"
-	"github.com/capstan-dev/capstan/internal/etcdreport"
 	"github.com/capstan-dev/capstan/internal/words"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"

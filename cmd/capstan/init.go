@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/internal/kubernetes"
+	"github.com/capstan-dev/capstan/cluster/kubernetes"
 	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/targets/own"
 )

@@ -12,9 +12,9 @@ import (
 
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/cluster/docker"
+	"github.com/capstan-dev/capstan/cluster/kubernetes"
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/live"
-	"github.com/capstan-dev/capstan/internal/kubernetes"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -119,7 +119,7 @@ func (a *app) runKubernetesDoctor(ctx context.Context, where cluster.Kubernetes)
 	}
 	defer func() { err = errors.Join(err, a.closeWith(c.Close)) }()
 	fmt.Fprintf(a.out, "agents    ok: %s\n\nfaults on two nodes\n", k.AgentImage)
-	for _, line := range c.Links().Mechanisms() {
+	for _, line := range c.Mechanisms() {
 		fmt.Fprintf(a.out, "  %s\n", line)
 	}
 	var tried faultTrials

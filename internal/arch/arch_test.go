@@ -43,12 +43,11 @@ var layers = [][]string{
 	{"plan/yamlnode"},
 	{"checker", "workloads/gen", "cluster", "plan"},
 	{"checker/early", "checker/strength", "checker/lostwrites", "internal/transcript"},
-	{"internal/agent/fusefs"},
-	{"internal/agent"},
-	{"internal/agent/pod"},
-	{"internal/linknet"},
-	{"workloads", "nemesis", "cluster/docker", "cluster/external", "cluster/sim"},
-	{"internal/kubernetes"},
+	{"internal/agent", "cluster/internal/agent/fusefs"},
+	{"cluster/internal/agent"},
+	{"cluster/internal/agent/pod"},
+	{"cluster/internal/linknet"},
+	{"workloads", "nemesis", "cluster/docker", "cluster/kubernetes", "cluster/external", "cluster/sim"},
 	{"workloads/longfork", "workloads/sequential"}, // they use the interfaces of other workloads
 	{"targets"},
 	{"targets/deploy", "targets/internal"},
@@ -57,7 +56,7 @@ var layers = [][]string{
 	{"targets/kafka", "targets/rabbitmq", "targets/nats"},
 	{"targets/own"}, // speaks the protocols of others
 	{"reports"},
-	{"harness", "internal/etcdreport"},
+	{"harness", "cmd/internal/etcdreport"},
 	{"harness/shrink", "internal/storedplan"}, // they repeat and compare runs
 	{"harness/hunt"},
 	{"harness/catalog/parts"},
@@ -72,8 +71,8 @@ var layers = [][]string{
 // reasons. Several folders are separated by spaces.
 var fences = map[string]struct{ folder, why string }{
 	"github.com/docker/docker":                 {"cluster/docker", "the client library must be replaceable in one folder"},
-	"k8s.io/":                                  {"internal/kubernetes", "the client library must be replaceable in one folder"},
-	"github.com/hanwen/go-fuse":                {"internal/agent/fusefs", "only one package is a file system"},
+	"k8s.io/":                                  {"cluster/kubernetes", "the client library must be replaceable in one folder"},
+	"github.com/hanwen/go-fuse":                {"cluster/internal/agent/fusefs", "only one package is a file system"},
 	"github.com/spf13/cobra":                   {"cmd", "only the command line knows flags"},
 	"github.com/jackc/pgx":                     {"targets/internal/pgclient targets/postgres", "a driver belongs to its target"},
 	"github.com/go-sql-driver/mysql":           {"targets/internal/myclient", "a driver belongs to its protocol"},

@@ -18,10 +18,10 @@ var destructive = []string{
 
 // mayWrite lists the packages that are free to use them.
 var mayWrite = map[string]string{
-	"internal/output":       "it asks whose a file is",
-	"internal/agent/fusefs": "runs in a container, as the disk of a node",
-	"internal/agent/host":   "runs in a container, and injects faults there",
-	"internal/agent/pod":    "runs in a pod that capstan made",
+	"internal/output":               "it asks whose a file is",
+	"cluster/internal/agent/fusefs": "runs in a container, as the disk of a node",
+	"cluster/internal/agent/host":   "runs in a container, and injects faults there",
+	"cluster/internal/agent/pod":    "runs in a pod that capstan made",
 }
 
 // exactWrites lists all other uses, as FILE FUNCTION NAME.

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/capstan-dev/capstan/cluster/docker"
-	"github.com/capstan-dev/capstan/internal/kubernetes"
+	"github.com/capstan-dev/capstan/cluster/kubernetes"
 )
 
 // startPods starts the nodes on Kubernetes. Only the machines know which images

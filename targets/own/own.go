@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/internal/kubernetes"
+	"github.com/capstan-dev/capstan/cluster/kubernetes"
 	"github.com/capstan-dev/capstan/targets"
 )
 

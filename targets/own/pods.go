@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/internal/kubernetes"
+	"github.com/capstan-dev/capstan/cluster/kubernetes"
 	"github.com/capstan-dev/capstan/plan/yamlnode"
 	"github.com/capstan-dev/capstan/targets"
 )

@@ -4,7 +4,7 @@
 package host
 
 import (
-	"github.com/capstan-dev/capstan/internal/agent/host"
+	"github.com/capstan-dev/capstan/cluster/internal/agent/host"
 )
 
 type (

@@ -6,8 +6,8 @@ package links
 import (
 	"net/netip"
 
+	"github.com/capstan-dev/capstan/cluster/internal/agent/links"
 	"github.com/capstan-dev/capstan/internal/agent"
-	"github.com/capstan-dev/capstan/internal/agent/links"
 )
 
 type (

@@ -1,7 +1,7 @@
 package lossy
 
 import (
-	"github.com/capstan-dev/capstan/internal/agent/fusefs"
+	"github.com/capstan-dev/capstan/cluster/internal/agent/fusefs"
 )
 
 type (

@@ -1,0 +1,174 @@
+package linknet
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/cluster/internal/agent/links"
+	"github.com/capstan-dev/capstan/internal/agent"
+	"github.com/capstan-dev/capstan/internal/task"
+)
+
+// station sends and receives the canaries of a node or of the clients.
+type station interface {
+	send(context.Context, links.CanaryBatch) error
+	arrivals(ctx context.Context, nonce string) ([]links.Arrival, error)
+	forget(ctx context.Context, nonce string) error
+	addresses() []netip.Addr
+}
+
+func (m *Member) send(ctx context.Context, f links.CanaryBatch) error {
+	return m.Agent.Call(ctx, links.VerbSend, f, nil)
+}
+
+func (m *Member) arrivals(ctx context.Context, nonce string) (all []links.Arrival, err error) {
+	err = m.Agent.Call(ctx, links.VerbSeen, nonce, &all)
+	return all, err
+}
+
+func (m *Member) forget(ctx context.Context, nonce string) error {
+	return m.Agent.Call(ctx, links.VerbForget, nonce, nil)
+}
+
+func (m *Member) addresses() []netip.Addr { return []netip.Addr{m.IP} }
+
+// localStation is a station in this process.
+type localStation struct {
+	*links.Station
+	port  int
+	addrs []netip.Addr
+}
+
+func (s localStation) send(ctx context.Context, f links.CanaryBatch) error {
+	s.Send(f, s.port, ctx.Done())
+	return ctx.Err()
+}
+
+func (s localStation) arrivals(_ context.Context, nonce string) ([]links.Arrival, error) {
+	return s.Arrivals(nonce), nil
+}
+
+func (s localStation) forget(_ context.Context, nonce string) error {
+	s.Forget(nonce)
+	return nil
+}
+
+func (s localStation) addresses() []netip.Addr { return s.addrs }
+
+func (w *Network) clientStations() []station {
+	if all := w.clients.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+// clientsName returns the name in the canaries from a station of the clients.
+func clientsName(pod int) string {
+	if pod == 0 {
+		return cluster.Clients
+	}
+	return fmt.Sprintf("%s#%d", cluster.Clients, pod)
+}
+
+// splitName returns the end of a link that a station stands for.
+func splitName(station string) (end string, pod int) {
+	end, number, _ := strings.Cut(station, "#")
+	pod, _ = strconv.Atoi(number)
+	return end, pod
+}
+
+// forEachStation runs f for all nodes and for the clients, in parallel.
+func (w *Network) forEachStation(f func(name string, s station) error) error {
+	all := []func() error{func() error { return w.forEachMember(func(m *Member) error { return f(m.Name, m) }) }}
+	for pod, s := range w.clientStations() {
+		all = append(all, func() error { return f(clientsName(pod), s) })
+	}
+	return task.All(all...)
+}
+
+// senderName returns the name of a node in the form that fits into a canary.
+func senderName(node string) string {
+	if len(node) <= links.MaxName {
+		return node
+	}
+	return fmt.Sprintf("%s-%08x", node[:links.MaxName-9], crc32.ChecksumIEEE([]byte(node)))
+}
+
+// ListenForClients lets this process send and receive the canaries of the
+// clients, at the addresses in Gateways. If the engine runs in a virtual machine,
+// this machine does not have these addresses. After an error, the network works,
+// but refuses faults on the links of the clients.
+func (w *Network) ListenForClients(ctx context.Context) (err error) {
+	defer func() { w.whyNoClients = err }()
+	var at []netip.AddrPort
+	for _, a := range w.Gateways {
+		at = append(at, netip.AddrPortFrom(a, CanaryPort))
+	}
+	s, err := links.NewStation(cluster.Clients, at...)
+	if err != nil {
+		return fmt.Errorf("the network of the nodes is not on this machine, or the engine runs without root: %w", err)
+	}
+	w.clients.Store(&[]station{localStation{s, CanaryPort, s.Addrs()}})
+	if missing, err := w.awaitCanaries(ctx, clientsTime); err != nil {
+		s.Close()
+		w.clients.Store(nil)
+		return fmt.Errorf("no canaries over %v: %w", missing, err)
+	}
+	return nil
+}
+
+// AddClients lets an agent send and receive the canaries of the clients in a pod,
+// which connect from the given address. The pods are numbered from 0, and must first be
+// added in this order. The agents may be on several machines, see CompareClocks.
+func (w *Network) AddClients(ctx context.Context, pod int, a *agent.Pipe, ip netip.Addr) error {
+	if err := a.Call(ctx, links.VerbHello, links.Hello{Name: clientsName(pod), Port: CanaryPort, CanariesOnly: true}, nil); err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	all, gateways := slices.Clone(w.clientStations()), slices.Clone(w.Gateways)
+	if pod == len(all) {
+		all, gateways = append(all, nil), append(gateways, ip)
+	}
+	all[pod], gateways[pod] = &Member{Name: cluster.Clients, IP: ip, Agent: a}, ip
+	w.Gateways = gateways
+	w.clients.Store(&all)
+	if pod == 0 {
+		w.clocks.reset()
+	}
+	return nil
+}
+
+// sharedPorts is how many clusters can have their clients at the same address.
+const sharedPorts = 64
+
+// AddLocalClients is like AddClients for clients in this process, which has the
+// given address. Call it before AddMember, because it may choose another port for
+// the canaries.
+func (w *Network) AddLocalClients(ip netip.Addr) (err error) {
+	for w.port = CanaryPort; w.port < CanaryPort+sharedPorts; w.port++ {
+		var s *links.Station
+		if s, err = links.NewStation(cluster.Clients, netip.AddrPortFrom(ip, uint16(w.port))); err == nil {
+			w.Gateways = []netip.Addr{ip}
+			w.clients.Store(&[]station{localStation{s, w.port, w.Gateways}})
+			w.clocks.reset()
+			break
+		}
+	}
+	return err
+}
+
+// Close closes the sockets that this process uses for canaries.
+func (w *Network) Close() {
+	for _, s := range w.clientStations() {
+		if local, ok := s.(localStation); ok {
+			local.Close()
+		}
+	}
+}
