@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // PerKey returns a checker that checks each independent key of a history
@@ -65,7 +65,7 @@ func (p perKey) Check(ctx context.Context, h *history.History) (Result, error) {
 		parts = append(parts, fmt.Sprintf("unknown on %d of %d keys, first on %s", n, len(keys), first[Unknown]))
 	}
 	if len(parts) == 0 {
-		parts = []string{fmt.Sprintf("no violation found on %s; %s", number.Of(len(keys), "key"), first[Valid])}
+		parts = []string{fmt.Sprintf("no violation found on %s; %s", humanize.Count(len(keys), "key"), first[Valid])}
 	}
 	res.Reason = strings.Join(parts, "; ")
 	if len(totals) == 0 {

@@ -25,7 +25,7 @@ func newLoop(c Config, rt cluster.Runtime) *Loop {
 	return &Loop{
 		Runtime: rt, Nodes: c.System.Cluster().ServingNodes(), Concurrency: c.Plan.Concurrency, OpTimeout: c.Plan.OpTimeout,
 		Open: c.System.Open, Bind: clientsOf(c.Workload), Journal: c.Journal, Watch: c.Watch, Judge: c.Judge,
-		Rest: restOf(c.Plan.Rate),
+		Rest: backoff(c.Plan.Rate),
 	}
 }
 

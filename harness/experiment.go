@@ -18,7 +18,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/early"
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
@@ -279,7 +279,7 @@ func (r *running) recordRun() (err error) {
 	if r.Topology.External {
 		verb, limits = "connecting to", "; somebody else runs it, so faults can only cut off its clients"
 	}
-	what := r.Plan.Target + " with " + number.Of(r.Plan.Nodes, "node")
+	what := r.Plan.Target + " with " + humanize.Count(r.Plan.Nodes, "node")
 	if r.Topology.Pods {
 		verb, what = "attaching to", "the pods of "+r.Plan.Target
 	}
@@ -333,9 +333,9 @@ func (r *running) recordRun() (err error) {
 	}
 	recordLoad := func(*plan.Info) {}
 	if pods != nil {
-		recordLoad = watchMachineLoad(cl.EchoTime, pods.readSchedule)
+		recordLoad = watchMachineLoad(cl.EchoTime, pods.readSchedstat)
 	} else if !info.Virtual {
-		recordLoad = watchMachineLoad(cl.EchoTime, ownSchedule)
+		recordLoad = watchMachineLoad(cl.EchoTime, ownSchedstat)
 	}
 	out := Record(r.ctx, r.Stop, Config{
 		Plan: r.Plan, System: sys, Workload: r.Workload, Schedule: r.Schedule,

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/nemesis"
 )
 
@@ -28,13 +28,13 @@ func extendRun(ctx, stop context.Context, c Config, nem *nemesisTask) error {
 	}
 	var why []string
 	if short() {
-		why = append(why, fmt.Sprintf("only %s ok so far", number.Of(int(nem.loop.oks.Load()), "operation")))
+		why = append(why, fmt.Sprintf("only %s ok so far", humanize.Count(int(nem.loop.oks.Load()), "operation")))
 	}
 	for _, step := range again {
 		why = append(why, "no fault "+history.FaultDetail{Fault: step.Fault.Name()}.Kind()+" was in force")
 	}
 	c.Phase(fmt.Sprintf("going on for up to %v: %s", left.Round(100*time.Millisecond), strings.Join(why, ", ")))
-	nem.endBy(end + c.restTime(end))
+	nem.endBy(end + c.healBudget(end))
 	limit, cancel := context.WithCancel(stop)
 	defer cancel()
 	var done atomic.Bool
@@ -48,7 +48,7 @@ func extendRun(ctx, stop context.Context, c Config, nem *nemesisTask) error {
 	})
 	err := nem.clients.runLoad(ctx, stop, left, func() bool { return short() || !done.Load() })
 	cancel()
-	nem.endBy(nem.loop.Now() + c.restTime(nem.loop.Now()))
+	nem.endBy(nem.loop.Now() + c.healBudget(nem.loop.Now()))
 	nem.wait()
 	return err
 }

@@ -23,7 +23,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/early"
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/targets"
@@ -276,10 +276,10 @@ func Record(ctx, stop context.Context, c Config) (out Outcome) {
 	nemCtx, stopNemesis := context.WithCancel(stop)
 	nem.startTask(func() { nem.run(nemCtx) })
 
-	c.Phase(fmt.Sprintf("running %s for %v, %s planned", c.Workload.Name(), c.Plan.TimeLimit, number.Of(len(c.Schedule), "fault")))
+	c.Phase(fmt.Sprintf("running %s for %v, %s planned", c.Workload.Name(), c.Plan.TimeLimit, humanize.Count(len(c.Schedule), "fault")))
 	err := nem.clients.runLoad(ctx, stop, c.Plan.TimeLimit, func() bool { return true })
 	stopNemesis()
-	nem.endBy(loop.Now() + c.restTime(loop.Now()))
+	nem.endBy(loop.Now() + c.healBudget(loop.Now()))
 	nem.wait()
 	if err == nil {
 		err = extendRun(ctx, stop, c, nem)

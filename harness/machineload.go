@@ -14,7 +14,7 @@ import (
 // machineLoad measures how busy the machines of a run are. On a busy machine, the
 // measured times become a part of every latency.
 type machineLoad struct {
-	read func() schedule
+	read func() schedstat
 	echo func() time.Duration
 	stop chan struct{}
 	done sync.WaitGroup
@@ -26,7 +26,7 @@ type machineLoad struct {
 // info. echo is cluster.Cluster.EchoTime, and `read` asks the process that makes the
 // calls. If the operating system does not tell how long threads wait, the result has no
 // such times.
-func watchMachineLoad(echo func() time.Duration, read func() schedule) (end func(*plan.Info)) {
+func watchMachineLoad(echo func() time.Duration, read func() schedstat) (end func(*plan.Info)) {
 	w := &machineLoad{read: read, echo: echo, stop: make(chan struct{})}
 	w.done.Go(w.measure)
 	return func(info *plan.Info) {
@@ -60,12 +60,12 @@ func (w *machineLoad) measure() {
 	}
 }
 
-// schedule holds how long threads ran, and how long they waited for a processor.
-type schedule struct{ ran, waited time.Duration }
+// schedstat holds how long threads ran, and how long they waited for a processor.
+type schedstat struct{ ran, waited time.Duration }
 
 // share returns the part of the time since `before` in which the threads waited,
 // of the time in which they ran or waited. The result is between 0 and 1.
-func (s schedule) share(before schedule) float64 {
+func (s schedstat) share(before schedstat) float64 {
 	ran, waited := max(0, s.ran-before.ran), max(0, s.waited-before.waited) // a thread that ended takes its times with it
 	if ran+waited < time.Millisecond {
 		return 0
@@ -73,10 +73,10 @@ func (s schedule) share(before schedule) float64 {
 	return math.Round(100*float64(waited)/float64(ran+waited)) / 100
 }
 
-func ownSchedule() schedule { return readSchedule("/proc/self/task") }
+func ownSchedstat() schedstat { return readSchedstat("/proc/self/task") }
 
-// readSchedule takes the folder of a process's threads in /proc.
-func readSchedule(tasks string) (sum schedule) {
+// readSchedstat takes the folder of a process's threads in /proc.
+func readSchedstat(tasks string) (sum schedstat) {
 	files, _ := filepath.Glob(filepath.Join(tasks, "*", "schedstat")) // the pattern is valid
 	for _, f := range files {
 		b, err := os.ReadFile(f)

@@ -22,11 +22,11 @@ func TestMachineLoad(t *testing.T) {
 		}
 	}
 	write("1", "5000000 1000000 12\n")
-	before := readSchedule(dir)
+	before := readSchedstat(dir)
 	write("1", "15000000 1000000 14\n")
 	write("2", "10000000 60000000 3\n")
-	now := readSchedule(dir)
-	if now != (schedule{25 * time.Millisecond, 61 * time.Millisecond}) {
+	now := readSchedstat(dir)
+	if now != (schedstat{25 * time.Millisecond, 61 * time.Millisecond}) {
 		t.Errorf("read %+v", now)
 	}
 	if got := now.share(before); got != 0.75 {
@@ -40,7 +40,7 @@ func TestMachineLoad(t *testing.T) {
 func TestEchoTime(t *testing.T) {
 	var asked int
 	synctest.Test(t, func(t *testing.T) {
-		end := watchMachineLoad(func() time.Duration { asked++; return time.Duration(asked) * time.Millisecond }, ownSchedule)
+		end := watchMachineLoad(func() time.Duration { asked++; return time.Duration(asked) * time.Millisecond }, ownSchedstat)
 		time.Sleep(3500 * time.Millisecond)
 		var info plan.Info
 		end(&info)

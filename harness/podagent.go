@@ -61,7 +61,7 @@ func (a *podAgent) Verbs() map[string]agent.Verb {
 	return map[string]agent.Verb{
 		verbSetUp: agent.Handle(a.setUp), verbExchange: agent.Handle(a.exchange),
 		verbSchedule: agent.Handle(func(context.Context, agent.None) ([2]time.Duration, error) {
-			s := ownSchedule()
+			s := ownSchedstat()
 			return [2]time.Duration{s.ran, s.waited}, nil
 		}),
 	}

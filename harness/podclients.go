@@ -19,7 +19,7 @@ import (
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/agent"
 	"github.com/capstan-dev/capstan/internal/clientpod"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/task"
 	"github.com/capstan-dev/capstan/targets"
 )
@@ -39,7 +39,7 @@ type podClients struct {
 	agents   []*agent.Pipe
 	machines []string
 	clock    podClock
-	times    [2]time.Duration // see readSchedule
+	times    [2]time.Duration // see readSchedstat
 
 	loop      *Loop // only records
 	pause     func(pause)
@@ -74,9 +74,9 @@ func (r *running) placeClients(ctx context.Context, sys targets.System) (p *podC
 	}
 	switch {
 	case err == nil:
-		r.phase("the clients run in %s, on %s", number.Of(len(p.agents), "pod"), strings.Join(slices.Compact(slices.Sorted(slices.Values(p.machines))), ", "))
+		r.phase("the clients run in %s, on %s", humanize.Count(len(p.agents), "pod"), strings.Join(slices.Compact(slices.Sorted(slices.Values(p.machines))), ", "))
 	case r.Plan.ClientsFrom > 1 || ctx.Err() != nil:
-		return nil, fmt.Errorf("run the clients in %s: %w", number.Of(max(1, r.Plan.ClientsFrom), "pod"), err)
+		return nil, fmt.Errorf("run the clients in %s: %w", humanize.Count(max(1, r.Plan.ClientsFrom), "pod"), err)
 	default:
 		r.warn("the clients run outside the cluster, so each latency contains the way to the API server: %v", err)
 	}
@@ -133,12 +133,12 @@ func (p *podClients) close() {
 	}
 }
 
-// readSchedule returns the latest schedule that the first pod has told.
-func (p *podClients) readSchedule() schedule {
+// readSchedstat returns the latest schedstat that the first pod has told.
+func (p *podClients) readSchedstat() schedstat {
 	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
 	_ = p.agents[0].Call(ctx, verbSchedule, agent.None{}, &p.times) // the exchanges notice a loss
-	return schedule{p.times[0], p.times[1]}
+	return schedstat{p.times[0], p.times[1]}
 }
 
 // follow sets the clock of the history to zero. Then it records the events of the

@@ -20,7 +20,7 @@ import (
 const (
 	verbSetUp    = "clients.setup"    // podSetup, answered with podSetup.Listen as it was opened
 	verbExchange = "clients.exchange" // podOrders, answered with podReport; only for the first pod
-	verbSchedule = "clients.schedule" // answered with the two times of a schedule
+	verbSchedule = "clients.schedule" // answered with the two times of a schedstat
 )
 
 // podSetup lets a pod build the clients of a run. It may contain secrets.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/suggest"
 	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
@@ -275,7 +275,7 @@ func fillTopology(p plan.Plan, t targets.Topology) (plan.Plan, error) {
 	var errs []error
 	if n := len(p.Endpoint.Shown()); t.External {
 		if p.Nodes != 0 && p.Nodes != n {
-			errs = append(errs, p.LocateError("nodes", fmt.Errorf("%s, but %s; want an endpoint for each node", number.Of(p.Nodes, "node"), number.Of(n, "endpoint"))))
+			errs = append(errs, p.LocateError("nodes", fmt.Errorf("%s, but %s; want an endpoint for each node", humanize.Count(p.Nodes, "node"), humanize.Count(n, "endpoint"))))
 		}
 		p.Nodes = n
 	}
@@ -285,7 +285,7 @@ func fillTopology(p plan.Plan, t targets.Topology) (plan.Plan, error) {
 	if p.Nodes < t.Min || p.Nodes > t.Max {
 		possible := fmt.Sprintf("can have %d to %d nodes", t.Min, t.Max)
 		if t.Min == t.Max {
-			possible = "has " + number.Of(t.Min, "node")
+			possible = "has " + humanize.Count(t.Min, "node")
 		}
 		errs = append(errs, p.LocateError("nodes", fmt.Errorf("target %s %s, not %d", p.Target, possible, p.Nodes)))
 	}

@@ -19,11 +19,11 @@ const (
 	weight              = 0.05
 )
 
-// restOf returns the time that a worker waits after a refused call, if its node
+// backoff returns the time that a worker waits after a refused call, if its node
 // refuses most calls. Because of this time, such a node gets at most a
 // twentieth of the planned operations. rate is the planned number of operations
 // a second, or 0 if there is no limit.
-func restOf(rate float64) time.Duration {
+func backoff(rate float64) time.Duration {
 	const shortest = 100 * time.Millisecond
 	if rate == 0 {
 		return shortest

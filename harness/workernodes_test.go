@@ -49,9 +49,9 @@ func TestPlaces(t *testing.T) {
 	}
 }
 
-func TestRestOf(t *testing.T) {
+func TestBackoff(t *testing.T) {
 	for rate, want := range map[float64]time.Duration{0: 100 * time.Millisecond, 10: 2 * time.Second, 1000: 100 * time.Millisecond} {
-		if got := restOf(rate); got != want {
+		if got := backoff(rate); got != want {
 			t.Errorf("at %g operations/s: %v, want %v", rate, got, want)
 		}
 	}

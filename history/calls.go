@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // Call is one operation, with its argument and its result decoded.
@@ -60,7 +60,7 @@ func decodeCall[In, Out any](p Pair, keyed bool) (Call[In, Out], error) {
 	if e := p.Invoke; e != nil {
 		c.Invoke = e.Index
 		if err := decodeValue(valueWithoutKey(e, c.Key), &c.In); err != nil {
-			return c, fmt.Errorf("decode value of event %d (%s %s): %w", e.Index, e.Kind, words.Name(e.F), err)
+			return c, fmt.Errorf("decode value of event %d (%s %s): %w", e.Index, e.Kind, humanize.Name(e.F), err)
 		}
 	}
 	if e := p.Complete; e != nil {
@@ -73,7 +73,7 @@ func decodeCall[In, Out any](p Pair, keyed bool) (Call[In, Out], error) {
 		}
 		if e.Kind == OK {
 			if err := decodeValue(valueWithoutKey(e, c.Key), &c.Out); err != nil {
-				return c, fmt.Errorf("decode value of event %d (%s %s): %w", e.Index, e.Kind, words.Name(e.F), err)
+				return c, fmt.Errorf("decode value of event %d (%s %s): %w", e.Index, e.Kind, humanize.Name(e.F), err)
 			}
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // header says where the header of a CSV file is, and what separates its cells.
@@ -134,7 +134,7 @@ func (s *historyBuilder) readTable(r io.Reader, ignore ignoredFields, texts *tab
 			if err := points.check(); err != nil { // probably the reason
 				return err
 			}
-			return &ParseError{Line: line, Msg: words.Name(name) + ": " + err.Error()}
+			return &ParseError{Line: line, Msg: humanize.Name(name) + ": " + err.Error()}
 		}
 		if err := cmp.Or(rows.keys.checkRow(&d.record), rows.values.checkRow(&d.record)); err != nil {
 			return err

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // decoder turns the records of a file into events. To avoid an allocation for each
@@ -101,7 +101,7 @@ func (d *decoder) decodeLine(b []byte) (*record, *ParseError) {
 func (d *decoder) decodeObject(b []byte) (*record, *ParseError) {
 	name, err := d.decodeMembers(bytes.HasPrefix(b, []byte(`{"index":`)))
 	if err != nil {
-		return nil, &ParseError{Col: max(bytes.Index(b, []byte(`"`+name+`"`)), 0) + 1, Msg: words.Name(name) + ": " + err.Error()}
+		return nil, &ParseError{Col: max(bytes.Index(b, []byte(`"`+name+`"`)), 0) + 1, Msg: humanize.Name(name) + ": " + err.Error()}
 	}
 	return &d.record, nil
 }

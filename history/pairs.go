@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // Pair is one call of a client. Pair points to the invocation and the
@@ -54,10 +54,10 @@ type MalformedError struct {
 func (e *MalformedError) Error() string {
 	at := "malformed history"
 	if e.Event.Line > 0 {
-		at = fmt.Sprintf("%s:%d", words.Name(cmp.Or(e.File, "history")), e.Event.Line)
+		at = fmt.Sprintf("%s:%d", humanize.Name(cmp.Or(e.File, "history")), e.Event.Line)
 	}
-	what := fmt.Sprintf("process %d, %s %s", e.Event.Process, e.Event.Kind, words.Name(e.Event.F))
-	return fmt.Sprintf("%s: event %d (%s): %s", at, e.Event.Index, what, words.Line(e.Msg))
+	what := fmt.Sprintf("process %d, %s %s", e.Event.Process, e.Event.Kind, humanize.Name(e.Event.F))
+	return fmt.Sprintf("%s: event %d (%s): %s", at, e.Event.Index, what, humanize.Line(e.Msg))
 }
 
 func (e *Event) malformed(format string, args ...any) error {
@@ -181,7 +181,7 @@ func (h *History) pairUp(use func(call, at int, p Pair) error) error {
 		case p.Invoke == nil:
 			return e.malformed("the process has no call in flight that this could complete")
 		case p.Invoke.F != e.F:
-			return e.malformed("completes %s, which was invoked at event %d", words.Name(p.Invoke.F), p.Invoke.Index)
+			return e.malformed("completes %s, which was invoked at event %d", humanize.Name(p.Invoke.F), p.Invoke.Index)
 		default:
 			current.invoke = nil
 		}

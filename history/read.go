@@ -8,7 +8,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // MaxLine is the length of the longest line that Read accepts.
@@ -34,7 +34,7 @@ type ParseError struct {
 
 // Error returns FILE:LINE:COL: MESSAGE.
 func (e *ParseError) Error() string {
-	file, msg := words.Name(cmp.Or(e.File, "history")), words.Line(e.Msg)
+	file, msg := humanize.Name(cmp.Or(e.File, "history")), humanize.Line(e.Msg)
 	switch {
 	case e.Line == 0:
 		return file + ": " + msg

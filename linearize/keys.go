@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/capstan-dev/capstan/linearize/internal/judge"
+	"github.com/capstan-dev/capstan/linearize/internal/verdict"
 )
 
 // split returns the positions of the operations of each key.
@@ -38,7 +38,7 @@ func positions(ops []int32, at []int) []int {
 
 // merge makes one linearization from those of the keys. An operation can take
 // effect at the latest call of its key so far, which is not after its return.
-func merge[In, Out any](history []Op[In, Out], keys [][]int, verdicts []judge.Verdict) []int {
+func merge[In, Out any](history []Op[In, Out], keys [][]int, verdicts []verdict.Verdict) []int {
 	order, moment := make([]int, 0, len(history)), make([]int64, len(history))
 	for key, v := range verdicts {
 		latest := int64(math.MinInt64)

@@ -37,7 +37,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/capstan-dev/capstan/linearize/internal/judge"
+	"github.com/capstan-dev/capstan/linearize/internal/verdict"
 )
 
 // Never is the Return of an operation that got no answer.
@@ -104,21 +104,21 @@ type Result struct {
 }
 
 // ErrMemory means that the search needs more memory than [WithMemory] allows.
-var ErrMemory = judge.ErrMemory
+var ErrMemory = verdict.ErrMemory
 
 // An Option sets a limit for a check.
-type Option func(*judge.Settings)
+type Option func(*verdict.Settings)
 
 // WithMemory ends a check with [ErrMemory] if the live heap of the process grows
 // by more than this number of bytes.
-func WithMemory(bytes int64) Option { return func(s *judge.Settings) { s.Memory = bytes } }
+func WithMemory(bytes int64) Option { return func(s *verdict.Settings) { s.Memory = bytes } }
 
 // Check decides whether a history is linearizable. The operations may be in any
 // order. An error means that there is no verdict: the context ended, the memory
 // ran out, the model panicked, or the arguments are wrong.
 func Check[State, In, Out any](ctx context.Context, model Model[State, In, Out], history []Op[In, Out], options ...Option) (Result, error) {
 	var result Result
-	err := judge.Catch(func() (err error) {
+	err := verdict.Catch(func() (err error) {
 		result, err = model.check(ctx, history, options)
 		return err
 	})
@@ -138,7 +138,7 @@ func (m Model[State, In, Out]) check(ctx context.Context, history []Op[In, Out],
 		}
 	}
 	keys := m.split(history)
-	settings := judge.Settings{Effort: judge.Effort}
+	settings := verdict.Settings{Effort: verdict.Effort}
 	if isPlain[State]() {
 		settings.Effort *= 32 // such steps are cheap
 	} else if m.Equal == nil && len(keys) > 0 {
@@ -150,8 +150,8 @@ func (m Model[State, In, Out]) check(ctx context.Context, history []Op[In, Out],
 		set(&settings)
 	}
 	m.setDefaults()
-	part := func(_ context.Context, key int) judge.Part[State] { return m.part(history, keys[key]) }
-	verdicts, illegal, err := judge.Parts(ctx, len(keys), part, settings)
+	part := func(_ context.Context, key int) verdict.Part[State] { return m.part(history, keys[key]) }
+	verdicts, illegal, err := verdict.Parts(ctx, len(keys), part, settings)
 	if illegal >= 0 {
 		v, at := verdicts[illegal], keys[illegal]
 		return Result{Order: positions(v.Order, at), Witness: positions(v.Witness, at), Given: positions(v.Given, at)}, nil

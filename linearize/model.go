@@ -8,12 +8,12 @@ import (
 	"slices"
 
 	"github.com/capstan-dev/capstan/internal/search"
-	"github.com/capstan-dev/capstan/linearize/internal/judge"
+	"github.com/capstan-dev/capstan/linearize/internal/verdict"
 )
 
 // part returns the problem for the operations at these positions.
-func (m Model[State, In, Out]) part(history []Op[In, Out], at []int) judge.Part[State] {
-	var p judge.Part[State]
+func (m Model[State, In, Out]) part(history []Op[In, Out], at []int) verdict.Part[State] {
+	var p verdict.Part[State]
 	p.Init, p.Equal, p.Hash = func() []State { return []State{m.Init} }, m.Equal, m.Hash
 	p.Ops = make([]search.Op, len(at))
 	if m.Order != nil {
@@ -72,7 +72,7 @@ func (m *Model[State, In, Out]) setDefaults() {
 	}
 }
 
-func isPlain[T any]() bool { return judge.IsPlain(reflect.TypeFor[T]()) }
+func isPlain[T any]() bool { return verdict.IsPlain(reflect.TypeFor[T]()) }
 
 // checkPurity looks for the most common mistake in a model: a Step that writes to
 // the map or slice that it was given. It tries the first operations of one key.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -79,7 +79,7 @@ func (r Rhythm) Check(n int) error {
 		return nil
 	}
 	return fmt.Errorf("between %v and %v there is no time for %s every %v for %v; want the time until %v, because there is a quiet time before and after each fault",
-		r.From, r.Until, number.Of(n, "fault"), r.Every, r.For, end.Round(time.Millisecond))
+		r.From, r.Until, humanize.Count(n, "fault"), r.Every, r.For, end.Round(time.Millisecond))
 }
 
 // Periodic returns a schedule in which the faults follow each other in the

@@ -7,8 +7,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/checker/availability"
-	"github.com/capstan-dev/capstan/internal/number"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // availabilitySections returns three tables: the shares of calls that were
@@ -22,14 +21,14 @@ func availabilitySections(r availability.Report) []section {
 		Lead: "Clients asked, and nobody was answered."}
 	for _, s := range r.Silences {
 		if s.Length > 0 {
-			silences.Rows = append(silences.Rows, []string{showControls(s.Phase + ", " + s.Side), words.Time(s.From), words.Duration(s.Length)})
+			silences.Rows = append(silences.Rows, []string{showControls(s.Phase + ", " + s.Side), humanize.Time(s.From), humanize.Duration(s.Length)})
 		}
 	}
 	latency := section{ID: "latency", Title: "Latency", Labels: 2, Lead: "Of the calls that were ok.",
 		Head: []string{"phase", "operation", "calls", "p50", "p90", "p99", "p99.9", "max", "p99 with the wait for a free client"}}
 	for _, l := range r.Latency {
-		latency.Rows = append(latency.Rows, []string{showControls(l.Phase), showControls(l.F), number.Text(l.N),
-			words.Duration(l.Service.P50), words.Duration(l.Service.P90), words.Duration(l.Service.P99), words.Duration(l.Service.P999), words.Duration(l.Service.Max), words.Duration(l.P99)})
+		latency.Rows = append(latency.Rows, []string{showControls(l.Phase), showControls(l.F), humanize.Number(l.N),
+			humanize.Duration(l.Service.P50), humanize.Duration(l.Service.P90), humanize.Duration(l.Service.P99), humanize.Duration(l.Service.P999), humanize.Duration(l.Service.Max), humanize.Duration(l.P99)})
 	}
 	all := []section{rates}
 	if len(silences.Rows) > 0 {
@@ -44,7 +43,7 @@ func availabilitySections(r availability.Report) []section {
 func rateRows(rates []availability.Rate) [][]string {
 	var rows [][]string
 	for _, r := range rates {
-		rows = append(rows, []string{showControls(r.Phase), showControls(r.Side), showControls(r.F), number.Text(r.Total()),
+		rows = append(rows, []string{showControls(r.Phase), showControls(r.Side), showControls(r.F), humanize.Number(r.Total()),
 			percent(r.Answered(), r.Total()), usualShare(r), percent(r.Refused(), r.Total()), percent(r.Info, r.Total())})
 	}
 	return rows
@@ -99,7 +98,7 @@ func DescribeSide(s availability.SideInFaults) string {
 	case refusesByRule(s):
 		return "takes no calls, even without faults"
 	case downtime(s) > 0:
-		return "down for " + words.PreciseTime(downtime(s), 1) + " of " + words.PreciseTime(s.Lasted, 1)
+		return "down for " + humanize.PreciseTime(downtime(s), 1) + " of " + humanize.PreciseTime(s.Lasted, 1)
 	}
 	return percent(s.Answered(), s.Total()) + compareWithUsual(s)
 }
@@ -122,14 +121,14 @@ func labelSide(s availability.SideInFaults) string {
 	case refusesByRule(s):
 		return "takes no calls"
 	case downtime(s) > 0:
-		return "down for " + words.PreciseTime(downtime(s), 1)
+		return "down for " + humanize.PreciseTime(downtime(s), 1)
 	}
 	return percent(s.Answered(), s.Total()) + " answered"
 }
 
 // narrateSide is like DescribeSide, but returns a clause with the name of the side.
 func narrateSide(s availability.SideInFaults) string {
-	name, calls := withArticle(SideName(s.Side)), number.Of(s.Total(), "call")
+	name, calls := withArticle(SideName(s.Side)), humanize.Count(s.Total(), "call")
 	switch {
 	case refusesByRule(s):
 		return name + " took no calls, just as without faults"
@@ -138,7 +137,7 @@ func narrateSide(s availability.SideInFaults) string {
 		if strings.HasSuffix(name, "nodes") {
 			verb = "were"
 		}
-		return fmt.Sprintf("%s %s %s (%s of %s not answered)", name, verb, DescribeSide(s), number.Text(s.Total()-s.Answered()), calls)
+		return fmt.Sprintf("%s %s %s (%s of %s not answered)", name, verb, DescribeSide(s), humanize.Number(s.Total()-s.Answered()), calls)
 	case s.Answered() == s.Total():
 		return name + " answered all " + calls
 	}
@@ -168,7 +167,7 @@ func summarize(r availability.Report) string {
 		}
 	}
 	if worst.Sum > 0 { // else the longest silence was shorter than a second
-		text += fmt.Sprintf(" Longest silence: %s of %s, during %s.", words.Duration(worst.Length), withArticle(SideName(worst.Side)), showControls(worst.Phase))
+		text += fmt.Sprintf(" Longest silence: %s of %s, during %s.", humanize.Duration(worst.Length), withArticle(SideName(worst.Side)), showControls(worst.Phase))
 	}
 	return text
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker/availability"
 	"github.com/capstan-dev/capstan/checker/phase"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // comparison is a table that compares the operations before, during and after
@@ -71,7 +71,7 @@ func compare(r availability.Report) comparison {
 				cell.fillShare(r.Totals[i])
 			}
 			if l := latencyOf(r, at.stage, at.side, f); l != nil {
-				cell.HasDelay, cell.P50, cell.P99 = true, words.Duration(l.Service.P50), words.Duration(l.Service.P99)
+				cell.HasDelay, cell.P50, cell.P99 = true, humanize.Duration(l.Service.P50), humanize.Duration(l.Service.P99)
 				cell.Median = position(l.Service.P50)
 				cell.Spread = roundCoordinate(max(position(l.Service.P99)-cell.Median, 1))
 				if baseline != nil && at.stage != phase.Before {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/checker/isolation"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 const (
@@ -83,7 +83,7 @@ func drawCycle(p isolation.Picture) *cycle {
 }
 
 func makeNode(x isolation.PictureNode, at, y float64) cycleNode {
-	n := cycleNode{X: at, Y: y, Left: roundCoordinate(at - nodeWidth/2), Top: roundCoordinate(y - nodeHeight/2), Name: showControls(x.Name), Who: showControls(words.Process(int(x.Process), x.Node)), When: showControls(x.Time), Outcome: showControls(x.Outcome)}
+	n := cycleNode{X: at, Y: y, Left: roundCoordinate(at - nodeWidth/2), Top: roundCoordinate(y - nodeHeight/2), Name: showControls(x.Name), Who: showControls(humanize.Process(int(x.Process), x.Node)), When: showControls(x.Time), Outcome: showControls(x.Outcome)}
 	if x.Side != "" {
 		n.Who += ", " + showControls(x.Side)
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 type errorRow struct {
@@ -42,13 +42,13 @@ func groupErrors(ops *operationList) ([]errorRow, string) {
 		if g == nil {
 			key := x.outcome.String() + digits.ReplaceAllString(x.text, "#")
 			if g = groups[key]; g == nil {
-				g = &errorRow{Outcome: x.outcome, Text: cutText(o.Err(), maxShown), First: words.Time(o.Start), at: o.Start}
+				g = &errorRow{Outcome: x.outcome, Text: cutText(o.Err(), maxShown), First: humanize.Time(o.Start), at: o.Start}
 				groups[key] = g
 			}
 			known[x] = g
 		}
 		g.Count++
-		g.Last = words.Time(o.Start)
+		g.Last = humanize.Time(o.Start)
 	}
 	all := make([]errorRow, 0, len(groups))
 	for _, g := range groups {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/checker"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -60,7 +60,7 @@ func found(res Results) string {
 func Clean(s string) string { return showControls(s) }
 
 // Duration formats a time as the report does, like "3.67 ms".
-func Duration(d time.Duration) string { return words.Duration(d) }
+func Duration(d time.Duration) string { return humanize.Duration(d) }
 
 //go:embed page/base.css
 var baseStyle string

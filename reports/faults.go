@@ -6,8 +6,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker/faults"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // faultsInShort describes how many faults there were, and their states if these
@@ -18,7 +17,7 @@ func faultsInShort(r Run) string {
 	}
 	if r.History != nil {
 		if n := len(history.Windows(r.History)); n > 0 {
-			return number.Of(n, "fault") + " of another tool"
+			return humanize.Count(n, "fault") + " of another tool"
 		}
 	}
 	if r.Info.Recorded != nil {
@@ -81,11 +80,11 @@ func makeWindowRow(w history.Window, f faults.Window) windowRow {
 	if proof == "" {
 		proof = w.Proof
 	}
-	r := windowRow{ID: w.ID, Fault: showControls(w.Fault), From: words.Time(w.Start), To: words.Time(w.Stop),
+	r := windowRow{ID: w.ID, Fault: showControls(w.Fault), From: humanize.Time(w.Start), To: humanize.Time(w.Stop),
 		State: f.State, InForce: f.State == history.InForce, Healed: f.NotHealed == "", Proof: showControls(proof), HealErr: showControls(f.NotHealed),
 		Felt: string(f.Felt), Met: showControls(f.Met), Calls: fmt.Sprintf("%s of %d", percent(f.Answered, f.Asked), f.Asked), Links: linkRows(w)}
 	for _, m := range f.Masks {
-		r.Masks = append(r.Masks, fmt.Sprintf("masked from %s to %s: %s", words.Time(m.From), words.Time(m.To), showControls(m.By)))
+		r.Masks = append(r.Masks, fmt.Sprintf("masked from %s to %s: %s", humanize.Time(m.From), humanize.Time(m.To), showControls(m.By)))
 	}
 	for _, m := range []struct {
 		when string
@@ -135,7 +134,7 @@ func describeQuality(l history.LinkProof) string {
 	case l.Sent == 0:
 		return "open"
 	}
-	s := fmt.Sprintf("p50 %s, p99 %s", words.Duration(l.P50), words.Duration(l.P99))
+	s := fmt.Sprintf("p50 %s, p99 %s", humanize.Duration(l.P50), humanize.Duration(l.P99))
 	if lost := l.Sent - l.Arrived; lost > 0 {
 		s += fmt.Sprintf(", %.1f %% lost", 100*float64(lost)/float64(l.Sent))
 	}

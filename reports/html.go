@@ -18,7 +18,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -75,7 +75,7 @@ func HTML(w io.Writer, r Run) error {
 		"add":      func(a, b float64) float64 { return roundCoordinate(a + b) },
 		"subtract": func(a, b float64) float64 { return roundCoordinate(a - b) },
 		"table":    func(s section, rows [][]string) table { return table{s, rows} },
-		"clean":    showControls, "seconds": words.Time, "secondOpinion": secondOpinion, "glyph": symbolOf, "events": eventNumbers,
+		"clean":    showControls, "seconds": humanize.Time, "secondOpinion": secondOpinion, "glyph": symbolOf, "events": eventNumbers,
 	}).ParseFS(pageFiles, "page/page.tmpl.html")
 	if err != nil {
 		return fmt.Errorf("parse report template: %w", err)
@@ -325,7 +325,7 @@ func formatStart(r Run) string {
 // recordedFacts returns what is known about a history that another tool
 // recorded.
 func recordedFacts(r Run) []fact {
-	fs := []fact{{"History", showControls(r.Info.Recorded.File)}, {"Length", words.Duration(r.Info.Duration)}, {"Checks took", words.Duration(r.Results.Checked)}, {"capstan", showControls(r.Info.Capstan)}}
+	fs := []fact{{"History", showControls(r.Info.Recorded.File)}, {"Length", humanize.Duration(r.Info.Duration)}, {"Checks took", humanize.Duration(r.Results.Checked)}, {"capstan", showControls(r.Info.Capstan)}}
 	if len(r.Info.Nodes) > 0 {
 		fs = append(fs, fact{"Nodes", showControls(strings.Join(r.Info.Nodes, " "))})
 	}
@@ -339,7 +339,7 @@ func facts(r Run) []fact {
 	if r.Info.Recorded != nil {
 		return recordedFacts(r)
 	}
-	boot := words.Duration(r.Info.Boot)
+	boot := humanize.Duration(r.Info.Boot)
 	clock := "real"
 	if r.Info.Virtual {
 		clock = "virtual: the same seed gives the same history, byte by byte"
@@ -347,10 +347,10 @@ func facts(r Run) []fact {
 	fs := []fact{
 		{"Nodes", showControls(strings.Join(r.Info.Nodes, " "))},
 		{"Clients", fmt.Sprintf("%d at a time, pinned to their nodes", r.Plan.Concurrency)},
-		{"Length", words.Duration(r.Info.Duration)},
+		{"Length", humanize.Duration(r.Info.Duration)},
 		{"Time", clock},
 		{"Command to ready cluster", boot},
-		{"Checks took", words.Duration(r.Results.Checked)},
+		{"Checks took", humanize.Duration(r.Results.Checked)},
 		{"capstan", showControls(r.Info.Capstan)},
 	}
 	for _, k := range slices.Sorted(maps.Keys(r.Info.Versions)) {

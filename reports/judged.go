@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -123,5 +123,5 @@ func (r Results) lostEnd(h *history.History, now Judged) error {
 	if answers >= before {
 		return nil
 	}
-	return fmt.Errorf("%w: it has %s, but the stored results judge %s", ErrEndsEarly, number.Of(answers, "answer"), number.Text(before))
+	return fmt.Errorf("%w: it has %s, but the stored results judge %s", ErrEndsEarly, humanize.Count(answers, "answer"), humanize.Number(before))
 }

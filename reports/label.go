@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/number"
 )
 
 // appendLabel writes an operation in a form that is easy to read, like `write
@@ -177,7 +177,7 @@ const longList = 24
 func appendPlain(b []byte, v json.RawMessage) []byte {
 	if first, last, n := shorten(v); n > longList {
 		b = append(appendPlain(b, first), " … "...)
-		return fmt.Appendf(appendPlain(b, last), " (%s)", number.Of(n, "element"))
+		return fmt.Appendf(appendPlain(b, last), " (%s)", humanize.Count(n, "element"))
 	}
 	start := len(b)
 	for i := 0; i < len(v); i++ {

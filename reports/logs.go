@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -56,7 +56,7 @@ func readLogs(r Run, end time.Duration, moments []time.Duration) (lines []logLin
 	}
 	slices.SortStableFunc(lines, func(a, b logLine) int { return cmp.Compare(a.At, b.At) })
 	if len(lines) < all {
-		missing += fmt.Sprintf("The report has %s of %s lines, those around faults and anomalies. The folder nodes has all.", number.Text(len(lines)), number.Text(all))
+		missing += fmt.Sprintf("The report has %s of %s lines, those around faults and anomalies. The folder nodes has all.", humanize.Number(len(lines)), humanize.Number(all))
 	}
 	return lines, missing
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/checker"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -74,7 +74,7 @@ func median(all []float64) float64 {
 func (m *Machine) TooBusy() bool { return m != nil && 10*m.BusySeconds >= m.Seconds }
 
 func (m *Machine) String() string {
-	return fmt.Sprintf("the machine was busy for %d of %s", m.BusySeconds, number.Of(m.Seconds, "second"))
+	return fmt.Sprintf("the machine was busy for %d of %s", m.BusySeconds, humanize.Count(m.Seconds, "second"))
 }
 
 // excuse returns the result of a requirement that the run missed, perhaps because of

@@ -11,8 +11,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/lostwrites"
 	"github.com/capstan-dev/capstan/checker/recovery"
 	"github.com/capstan-dev/capstan/checker/staleness"
-	"github.com/capstan-dev/capstan/internal/number"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // section is a measurement with a sentence and a table. Both the text and the
@@ -75,7 +74,7 @@ func models(r consistency.Report) section {
 	for _, f := range r.Refuted {
 		said[f.Model] = []string{f.Model, "refuted", "by a witness"}
 		if f.Count > 1 {
-			said[f.Model][2] = fmt.Sprintf("by %s operations", number.Text(f.Count))
+			said[f.Model][2] = fmt.Sprintf("by %s operations", humanize.Number(f.Count))
 		}
 	}
 	for _, m := range append([]string{consistency.Linearizable}, consistency.Models()...) {
@@ -156,23 +155,23 @@ func sections(r Results) []section {
 func durabilityTable(r lostwrites.Report) section {
 	s := section{ID: "durability", Title: "Durability", Head: []string{"acknowledged", "writes", "lost", "resurrected", "duplicated", "forked", "possibly lost", "res.", "dup."}}
 	a := r.All
-	s.Lead = fmt.Sprintf("%s of %s lost.", number.Text(a.Lost), number.Of(a.Acknowledged, "acknowledged write"))
+	s.Lead = fmt.Sprintf("%s of %s lost.", humanize.Number(a.Lost), humanize.Count(a.Acknowledged, "acknowledged write"))
 	if a.Lost == 0 {
-		s.Lead = fmt.Sprintf("No loss was proven among %s.", number.Of(a.Acknowledged, "acknowledged write"))
+		s.Lead = fmt.Sprintf("No loss was proven among %s.", humanize.Count(a.Acknowledged, "acknowledged write"))
 	}
 	for _, more := range []struct {
 		n    int
 		what string
 	}{{a.Resurrected, "Old values that reappeared"}, {a.Duplicated, "Writes that were applied twice"}, {a.Forked, "Values that were replaced twice"}} {
 		if more.n > 0 {
-			s.Lead += fmt.Sprintf(" %s: %s.", more.what, number.Text(more.n))
+			s.Lead += fmt.Sprintf(" %s: %s.", more.what, humanize.Number(more.n))
 		}
 	}
 	if n := a.Possible.Lost; n > 0 {
-		s.Lead += fmt.Sprintf(" Up to %s more may be lost, or only missing from the answers of a node that was behind.", number.Text(n))
+		s.Lead += fmt.Sprintf(" Up to %s more may be lost, or only missing from the answers of a node that was behind.", humanize.Number(n))
 	}
 	if r.Unsettled > 0 {
-		s.Lead += fmt.Sprintf(" The final state of %s of %s is not known.", number.Text(r.Unsettled), number.Of(r.Keys, "key"))
+		s.Lead += fmt.Sprintf(" The final state of %s of %s is not known.", humanize.Number(r.Unsettled), humanize.Count(r.Keys, "key"))
 	}
 	for i, f := range r.Found {
 		if i == 0 {
@@ -242,7 +241,7 @@ func recoveryInShort(r recovery.Report) string {
 			}
 		}
 		if heals > 0 {
-			parts = append(parts, fmt.Sprintf("%s within %s (%s)", m.what, words.Duration(slowest), number.Of(heals, "heal")))
+			parts = append(parts, fmt.Sprintf("%s within %s (%s)", m.what, humanize.Duration(slowest), humanize.Count(heals, "heal")))
 		}
 	}
 	return asSentence(strings.Join(parts, ", ")) + " "
@@ -252,21 +251,21 @@ func formatMoment(m recovery.Moment) string {
 	if m.After == nil {
 		return "–"
 	}
-	return words.Duration(*m.After)
+	return humanize.Duration(*m.After)
 }
 
 func stalenessTable(r staleness.Report) section {
 	s := section{ID: "staleness", Title: "Staleness", Head: []string{"reads of", "reads", "stale", "age p50", "p99", "max", "versions p50", "p99", "max"}}
 	switch {
 	case r.All.Stale == 0:
-		s.Lead = fmt.Sprintf("None of %s reads was certainly stale when it began.", number.Text(r.All.Reads))
+		s.Lead = fmt.Sprintf("None of %s reads was certainly stale when it began.", humanize.Number(r.All.Reads))
 		return s
 	case r.Timeless:
 		s.Lead = fmt.Sprintf("%s of %s reads were certainly stale when they began, by up to %d versions (the history has no times).",
-			percent(r.All.Stale, r.All.Reads), number.Text(r.All.Reads), r.All.Versions.Max)
+			percent(r.All.Stale, r.All.Reads), humanize.Number(r.All.Reads), r.All.Versions.Max)
 	default:
 		s.Lead = fmt.Sprintf("%s of %s reads were certainly stale when they began. They were behind by up to %[4]s and %[5]d versions (p99 %[3]s). The history is not Δ-atomic for a Δ below %[6]s.",
-			percent(r.All.Stale, r.All.Reads), number.Text(r.All.Reads), words.Duration(r.All.Age.P99), words.Duration(r.All.Age.Max), r.All.Versions.Max, words.Duration(r.Delta))
+			percent(r.All.Stale, r.All.Reads), humanize.Number(r.All.Reads), humanize.Duration(r.All.Age.P99), humanize.Duration(r.All.Age.Max), r.All.Versions.Max, humanize.Duration(r.Delta))
 	}
 	for _, g := range append([]staleness.Group{r.All}, r.Groups...) {
 		name := groupName(g.By, g.Name)
@@ -284,24 +283,24 @@ func formatAge(r staleness.Report, d time.Duration) string {
 	if r.Timeless {
 		return "–"
 	}
-	return words.Duration(d)
+	return humanize.Duration(d)
 }
 
 func describeDivergence(r *recovery.Convergence) string {
 	if r == nil || r.Diverged == 0 {
 		return ""
 	}
-	return fmt.Sprintf("The nodes ended with different values on %s.", number.Of(r.Diverged, "key"))
+	return fmt.Sprintf("The nodes ended with different values on %s.", humanize.Count(r.Diverged, "key"))
 }
 
 func convergence(r recovery.Convergence) section {
 	s := section{ID: "convergence", Title: "Convergence", Head: []string{"key", "node", "last read", "event"}}
-	s.Lead = fmt.Sprintf("All nodes agreed on %s of %s after the last update and the last heal.", number.Text(r.Converged), number.Of(r.Keys, "key"))
+	s.Lead = fmt.Sprintf("All nodes agreed on %s of %s after the last update and the last heal.", humanize.Number(r.Converged), humanize.Count(r.Keys, "key"))
 	if r.Converged > 0 {
-		s.Lead += fmt.Sprintf(" The slowest key took at most %s.", words.Duration(r.Slowest))
+		s.Lead += fmt.Sprintf(" The slowest key took at most %s.", humanize.Duration(r.Slowest))
 	}
 	if r.Unread > 0 {
-		s.Lead += fmt.Sprintf(" Not read through every node: %s.", number.Of(r.Unread, "key"))
+		s.Lead += fmt.Sprintf(" Not read through every node: %s.", humanize.Count(r.Unread, "key"))
 	}
 	s.Lead = strings.TrimSpace(s.Lead + " " + describeDivergence(&r))
 	for _, d := range r.Divergences {

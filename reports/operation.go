@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // operation is a call of a client, with everything that reports show.
@@ -122,9 +122,9 @@ func (o *operation) Label() string { return cutText(string(o.appendLabel(nil)), 
 func (o *operation) Who() string {
 	e := o.firstEvent()
 	if name := o.clients[e.Process]; name != "" {
-		return showControls(words.Client(name, e.Node))
+		return showControls(humanize.Client(name, e.Node))
 	}
-	return showControls(words.Process(e.Process, e.Node))
+	return showControls(humanize.Process(e.Process, e.Node))
 }
 
 // maxShown is the greatest length of a value in a report, in bytes.
@@ -190,5 +190,5 @@ func formatSecondsWithin(t, span time.Duration) string {
 	for ; digits < 9 && span < 50*time.Millisecond; span *= 10 {
 		digits++
 	}
-	return words.PreciseTime(t, digits)
+	return humanize.PreciseTime(t, digits)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/availability"
 	"github.com/capstan-dev/capstan/checker/phase"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // These constants are the positions and sizes in the picture, in units of the
@@ -109,7 +109,7 @@ func drawPicture(r Run, ops *operationList, of []dataFinding, windows []history.
 	}
 	buckets := countCalls(ops, end)
 	countSides(buckets, ops, phase.Divide(r.History), end)
-	p := picture{Width: pictureWidth, Left: timeLeft, Right: timeRight, Ticks: timeTicks(end, x), Bucket: words.Duration(end / timeBuckets)}
+	p := picture{Width: pictureWidth, Left: timeLeft, Right: timeRight, Ticks: timeTicks(end, x), Bucket: humanize.Duration(end / timeBuckets)}
 	p.Flags = witnessFlags(witnesses, x)
 	y := flagHeight
 	p.Bands = faultBands(windows, x, y)
@@ -205,7 +205,7 @@ func faultBands(windows []history.Window, x func(time.Duration) float64, top flo
 			class = "fault unproven"
 		}
 		all = append(all, band{X: from, W: max(to-from, 1), Y: top + faultHeight*float64(line), Class: class, Label: faultLabel(w, to-from),
-			Title: showControls(fmt.Sprintf("fault %d %s from %s to %s; %s: %s", w.ID, w.Fault, words.Time(w.Start), words.Time(w.Stop), w.Force(), w.StartErr+w.Proof))})
+			Title: showControls(fmt.Sprintf("fault %d %s from %s to %s; %s: %s", w.ID, w.Fault, humanize.Time(w.Start), humanize.Time(w.Stop), w.Force(), w.StartErr+w.Proof))})
 	}
 	return all
 }
@@ -234,7 +234,7 @@ func witnessFlags(witnesses []witness, x func(time.Duration) float64) []flag {
 		}
 		at := x(w.At())
 		if !slices.ContainsFunc(out, func(f flag) bool { return math.Abs(f.X-at) < 15 }) {
-			out = append(out, flag{X: at, Witness: w.Number, Title: fmt.Sprintf("anomaly %d, %s, at %s", w.Number, w.Kind, words.Time(w.At()))})
+			out = append(out, flag{X: at, Witness: w.Number, Title: fmt.Sprintf("anomaly %d, %s, at %s", w.Number, w.Kind, humanize.Time(w.At()))})
 		}
 	}
 	return out
@@ -489,9 +489,9 @@ func rows(buckets []bucket, windows []history.Window, end time.Duration) []timel
 		}
 		slices.Sort(b.latencies)
 		from, to := end*time.Duration(i)/timeBuckets, end*time.Duration(i+per)/timeBuckets
-		r := timelineRow{From: words.Time(from), OK: b.ok, Fail: b.fail, Info: b.info}
+		r := timelineRow{From: humanize.Time(from), OK: b.ok, Fail: b.fail, Info: b.info}
 		if len(b.latencies) > 0 {
-			r.P50, r.P99 = words.Duration(quantile(b.latencies, 0.5)), words.Duration(quantile(b.latencies, 0.99))
+			r.P50, r.P99 = humanize.Duration(quantile(b.latencies, 0.5)), humanize.Duration(quantile(b.latencies, 0.99))
 		}
 		var names []string
 		for _, w := range windows {

@@ -10,8 +10,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/checker/availability"
-	"github.com/capstan-dev/capstan/internal/number"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -73,10 +72,10 @@ func requireAnswers(b plan.Requirement, a *availability.Report) checker.Result {
 	}
 	least := int(math.Ceil(b.Percent*float64(calls.Total())/100 - 1e-9)) // 1e-9 is subtracted, because a rounding error could make 99 % of 100 slightly more than 99
 	res := checker.Result{Reason: fmt.Sprintf("%s of %s%s were answered, and the plan requires %s",
-		percent(calls.Answered(), calls.Total()), number.Of(calls.Total(), "call"), where, b.Bound())}
+		percent(calls.Answered(), calls.Total()), humanize.Count(calls.Total(), "call"), where, b.Bound())}
 	if missing := least - calls.Answered(); missing > 0 {
 		res.Verdict = checker.Invalid
-		res.Reason += fmt.Sprintf(": %s too few", number.Of(missing, "answer"))
+		res.Reason += fmt.Sprintf(": %s too few", humanize.Count(missing, "answer"))
 	}
 	return res
 }
@@ -128,14 +127,14 @@ func requireAnswersInTime(b plan.Requirement, r Results) checker.Result {
 	if a == nil || a.Outage.Phase == "" {
 		return notMeasured("the longest time without an answer was not measured")
 	}
-	return requireTime(b, fmt.Sprintf("the longest time without an answer, from %s on,", words.Duration(a.Outage.From)), a.Outage.Length, r.Machine)
+	return requireTime(b, fmt.Sprintf("the longest time without an answer, from %s on,", humanize.Duration(a.Outage.From)), a.Outage.Length, r.Machine)
 }
 
 func requireTime(b plan.Requirement, what string, is time.Duration, m *Machine) checker.Result {
-	res := checker.Result{Reason: fmt.Sprintf("%s was %s, and the plan allows %s", what, words.Duration(is), words.Duration(b.Time))}
+	res := checker.Result{Reason: fmt.Sprintf("%s was %s, and the plan allows %s", what, humanize.Duration(is), humanize.Duration(b.Time))}
 	if is > b.Time {
 		res.Verdict = checker.Invalid
-		res.Reason += fmt.Sprintf(": %s too much", words.Duration(is-b.Time))
+		res.Reason += fmt.Sprintf(": %s too much", humanize.Duration(is-b.Time))
 		if m.explains(is, b.Time) {
 			return m.excuse(res)
 		}
@@ -164,7 +163,7 @@ func describeRequired(r Run) string {
 		}
 	}
 	if n := len(r.Results.Required); len(lines) == 0 && n > 0 {
-		return fmt.Sprintf("The run met %s of the plan.", number.Of(n, "requirement"))
+		return fmt.Sprintf("The run met %s of the plan.", humanize.Count(n, "requirement"))
 	}
 	return strings.Join(lines, "\n")
 }

@@ -8,8 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/capstan-dev/capstan/checker"
-	"github.com/capstan-dev/capstan/internal/number"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // Summary writes the result of a run in about 20 lines: the verdict, the first
@@ -43,7 +42,7 @@ func lostInShort(r Results) string {
 	if r.Durability == nil || r.Durability.All.Lost == 0 {
 		return ""
 	}
-	return fmt.Sprintf("Lost: %s of %s acknowledged writes.", number.Text(r.Durability.All.Lost), number.Text(r.Durability.All.Acknowledged))
+	return fmt.Sprintf("Lost: %s of %s acknowledged writes.", humanize.Number(r.Durability.All.Lost), humanize.Number(r.Durability.All.Acknowledged))
 }
 
 // firstWitness returns the first anomaly of a violation, or nil if there is
@@ -80,7 +79,7 @@ func writeFoot(b *paragraphs, r Run) {
 		fmt.Fprintf(b, "        %s\n", next.Line)
 	}
 	if _, err := os.Stat(r.Dir.Report()); err == nil { // the report is missing if the disk is full
-		fmt.Fprintf(b, "Report  %s\n", words.Name(r.Dir.Report()))
+		fmt.Fprintf(b, "Report  %s\n", humanize.Name(r.Dir.Report()))
 	}
 	fmt.Fprintf(b, "Rerun   %s\n", Rerun(r))
 	if again := AsRun(r); again != "" {

@@ -15,8 +15,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/isolation"
 	"github.com/capstan-dev/capstan/checker/phase"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -82,9 +81,9 @@ func describeScale(r Run) string {
 	}
 	end = strings.TrimRight(end, " ")
 	refused := c.Fail - l.unmet
-	return fmt.Sprintf("%s: %s answered, %s refused%s, %s unknown%s.%s %s.%s", number.Of(c.Total, "operation"),
-		number.Text(c.OK+l.unmet), number.Text(refused), explainOutcome(r, history.Fail, refused),
-		number.Text(c.Info), explainOutcome(r, history.Info, c.Info), l.describeBacklog(r), faultsInShort(r), end)
+	return fmt.Sprintf("%s: %s answered, %s refused%s, %s unknown%s.%s %s.%s", humanize.Count(c.Total, "operation"),
+		humanize.Number(c.OK+l.unmet), humanize.Number(refused), explainOutcome(r, history.Fail, refused),
+		humanize.Number(c.Info), explainOutcome(r, history.Info, c.Info), l.describeBacklog(r), faultsInShort(r), end)
 }
 
 // explainOutcome returns the most frequent error of `count` calls that were refused
@@ -103,7 +102,7 @@ func explainOutcome(r Run, outcome history.Kind, count int) string {
 	}
 	text := fmt.Sprintf("%q", cutText(firstLine(all[i].Text), 80))
 	if n := all[i].Count; n < count {
-		text = number.Text(n) + " times " + text
+		text = humanize.Number(n) + " times " + text
 	}
 	return " (" + text + ")"
 }
@@ -425,7 +424,7 @@ const longOutage = 3 * time.Second
 // outage, or if a busy machine may be the reason.
 func describeOutage(r Results) string {
 	if a := r.Availability; a != nil && a.Outage.Length >= longOutage && !r.Machine.TooBusy() {
-		return ", but nobody was answered for " + words.Duration(a.Outage.Length.Round(100*time.Millisecond))
+		return ", but nobody was answered for " + humanize.Duration(a.Outage.Length.Round(100*time.Millisecond))
 	}
 	return ""
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/consistency"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/attribution"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 const (
@@ -300,11 +300,11 @@ func makeBox(o *operation, x func(time.Duration) float64) box {
 		whole = fmt.Sprintf("T%d: %s", o.Done.Index, whole)
 	}
 	b := box{X: left, W: width, TextX: left + 4, Class: o.Outcome().String(), Label: shortenLabel(whole, laneRight-laneLeft-24)}
-	end := words.Time(o.End)
+	end := humanize.Time(o.End)
 	if o.Open {
 		end = "never known"
 	}
-	b.Title = fmt.Sprintf("%s by %s, %s, from %s to %s", whole, o.Who(), o.Outcome(), words.Time(o.Start), end)
+	b.Title = fmt.Sprintf("%s by %s, %s, from %s to %s", whole, o.Who(), o.Outcome(), humanize.Time(o.Start), end)
 	// The label is inside the box if it fits there. A longer label is to the
 	// right of the box, to the left, or below.
 	text := glyphWidth*float64(len([]rune(b.Label))) + 8
@@ -332,19 +332,19 @@ func (w *witness) describeTime(faults bool) string {
 	first, last := w.At(), w.Ops[len(w.Ops)-1].Start
 	switch {
 	case w.InFault != "":
-		return fmt.Sprintf("At %s, %s into %s.", words.Time(last), words.Duration(w.SinceFault), w.InFault)
+		return fmt.Sprintf("At %s, %s into %s.", humanize.Time(last), humanize.Duration(w.SinceFault), w.InFault)
 	case last-first > time.Second && w.Suspect != "":
-		return fmt.Sprintf("Between %s and %s, around %s.", words.Time(first), words.Time(last), w.Suspect)
+		return fmt.Sprintf("Between %s and %s, around %s.", humanize.Time(first), humanize.Time(last), w.Suspect)
 	case last-first > time.Second:
-		return fmt.Sprintf("Between %s and %s.", words.Time(first), words.Time(last))
+		return fmt.Sprintf("Between %s and %s.", humanize.Time(first), humanize.Time(last))
 	}
 	if w.Healed != "" {
-		return fmt.Sprintf("At %s, %s after the heal of %s.", words.Time(last), words.Duration(w.SinceHeal), w.Healed)
+		return fmt.Sprintf("At %s, %s after the heal of %s.", humanize.Time(last), humanize.Duration(w.SinceHeal), w.Healed)
 	}
 	if faults {
-		return "At " + words.Time(last) + ", before any fault was in force."
+		return "At " + humanize.Time(last) + ", before any fault was in force."
 	}
-	return "At " + words.Time(last) + "."
+	return "At " + humanize.Time(last) + "."
 }
 
 // notDrawn describes how many anomalies of a check have no picture.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/number"
 )
 
 // New returns the checker named "causal-reverse". The history must consist of
@@ -73,7 +73,7 @@ func (causalReverse) Check(ctx context.Context, h *history.History) (checker.Res
 		}
 	}
 	c.d.Found = c.found.Counts
-	res, err := c.found.Result(fmt.Sprintf("no violation found in %s and %s", number.Of(c.d.Writes, "write"), number.Of(c.d.Reads, "read")), c.d)
+	res, err := c.found.Result(fmt.Sprintf("no violation found in %s and %s", humanize.Count(c.d.Writes, "write"), humanize.Count(c.d.Reads, "read")), c.d)
 	if res.Verdict == checker.Valid && (c.d.Reads == 0 || len(c.acknowledged) == 0) {
 		res.Verdict, res.Reason = checker.Unknown, "no write was acknowledged, or no read succeeded"
 	}

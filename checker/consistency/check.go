@@ -10,7 +10,7 @@ import (
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/failedcas"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/suggest"
 )
 
@@ -70,7 +70,7 @@ func (c check) Check(ctx context.Context, h *history.History) (checker.Result, e
 	}
 	switch res.Verdict {
 	case checker.Valid:
-		res.Reason = fmt.Sprintf("no violation of %s found in %s of %s on %s", c.model, number.Of(r.Operations, "operation"), number.Of(r.Processes, "process"), number.Of(r.Keys, "key"))
+		res.Reason = fmt.Sprintf("no violation of %s found in %s of %s on %s", c.model, humanize.Count(r.Operations, "operation"), humanize.Count(r.Processes, "process"), humanize.Count(r.Keys, "key"))
 	case checker.Invalid:
 		res.Reason = "not " + c.model + ": " + res.Anomalies[0].Text
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // Options says what the plan of the run contains.
@@ -109,9 +109,9 @@ func (r *Report) listTooFewCalls() (all []string) {
 		least := min(minCalls, int(lasted/callEvery))
 		switch {
 		case calls < least:
-			all = append(all, fmt.Sprintf("while %s was in force, clients made only %s", k.Kind, number.Of(calls, "call")))
+			all = append(all, fmt.Sprintf("while %s was in force, clients made only %s", k.Kind, humanize.Count(calls, "call")))
 		case hits && hit < least:
-			all = append(all, fmt.Sprintf("while %s was in force, clients made only %s to the nodes that it hit", k.Kind, number.Of(hit, "call")))
+			all = append(all, fmt.Sprintf("while %s was in force, clients made only %s to the nodes that it hit", k.Kind, humanize.Count(hit, "call")))
 		}
 	}
 	return all

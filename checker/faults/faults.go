@@ -14,8 +14,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // Report describes the faults of a history.
@@ -186,7 +185,7 @@ func (r *Report) String() string {
 	var others []string
 	for _, w := range r.Windows {
 		if w.kind == history.Unplanned {
-			others = append(others, fmt.Sprintf("%s at %s", w.Met, words.PreciseTime(w.from, 1)))
+			others = append(others, fmt.Sprintf("%s at %s", w.Met, humanize.PreciseTime(w.from, 1)))
 		}
 	}
 	text := r.Counts.String()
@@ -203,7 +202,7 @@ func (r *Report) String() string {
 // longer example is "9 faults: 7 in force, 6 felt by the system, 1 not felt, 1
 // masked by another fault, 1 not proven in force".
 func (c Counts) String() string {
-	s := number.Of(c.All, "fault")
+	s := humanize.Count(c.All, "fault")
 	if c.All > 0 && c.Felt == c.All {
 		return s + map[bool]string{true: ", all", false: ","}[c.All > 1] + " in force and felt by the system"
 	}

@@ -9,8 +9,8 @@ import (
 	"strconv"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/words"
 )
 
 func (c *check) decodeCall(p history.Pair) error {
@@ -31,7 +31,7 @@ func (c *check) decodeCall(p history.Pair) error {
 	o.steps, o.answered = true, e == p.Complete
 	malformed := func() error {
 		return fmt.Errorf("event %d (%s %s) has the value %.60s, want a list of [send key value] and [poll]",
-			e.Index, e.Kind, words.Name(e.F), e.Value)
+			e.Index, e.Kind, humanize.Name(e.F), e.Value)
 	}
 	var asked []byte
 	if p.Invoke != nil {
@@ -55,12 +55,12 @@ func (c *check) decodeCall(p history.Pair) error {
 		}
 		q, _ := parseStep(question)
 		if err := c.decodeStep(&o, s, q, &told); err != nil {
-			return fmt.Errorf("event %d (%s %s): %w", e.Index, e.Kind, words.Name(e.F), err)
+			return fmt.Errorf("event %d (%s %s): %w", e.Index, e.Kind, humanize.Name(e.F), err)
 		}
 	}
 	if o.seeks && count > 1 {
 		return fmt.Errorf("event %d (%s %s): [poll key offset] must be the only step of its operation",
-			e.Index, e.Kind, words.Name(e.F))
+			e.Index, e.Kind, humanize.Name(e.F))
 	}
 	o.blind = o.asks && !told && !o.seeks
 	c.blind = c.blind || o.blind
@@ -136,7 +136,7 @@ func (c *check) noteRebalances(o *op, log []byte) {
 		}
 		keys, items = cutItem(items)
 		jsonvalue.Elements(keys, func(key json.RawMessage) {
-			c.rebalanced[rebalance{o.Complete, words.Name(string(keyName(key)))}] = true
+			c.rebalanced[rebalance{o.Complete, humanize.Name(string(keyName(key)))}] = true
 		})
 	}
 }
@@ -304,7 +304,7 @@ func (c *check) keyNumber(v json.RawMessage) int32 {
 		text := string(v)
 		n = int32(len(c.logs))
 		c.keys[text] = n
-		c.logs = append(c.logs, partition{name: words.Name(text)})
+		c.logs = append(c.logs, partition{name: humanize.Name(text)})
 	}
 	return n
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // scan is a series of polls with which one process read a key from offset 0,
@@ -84,7 +84,7 @@ func (c *check) findMissing() {
 		}
 	}
 	if gone := c.found.Counts["lost-write"] + c.found.Counts["torn-transaction"]; gone > 1 {
-		c.found.Anomalies[0].Text += fmt.Sprintf(" (%s are gone in all)", number.Of(gone, "message"))
+		c.found.Anomalies[0].Text += fmt.Sprintf(" (%s are gone in all)", humanize.Count(gone, "message"))
 	}
 }
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/number"
 )
 
 // New returns the checker named "kafka". Each operation is a list of
@@ -139,19 +139,19 @@ func (k kafka) Check(ctx context.Context, h *history.History) (checker.Result, e
 	}
 	c.findGroupSkips()
 	if c.d.Unseen > 0 {
-		return c.result(fmt.Sprintf("no client read the whole log after %s, so it is unknown whether anything was lost", number.Of(c.d.Unseen, "acknowledged message")))
+		return c.result(fmt.Sprintf("no client read the whole log after %s, so it is unknown whether anything was lost", humanize.Count(c.d.Unseen, "acknowledged message")))
 	}
 	return c.result("")
 }
 
 func (c *check) result(unsure string) (checker.Result, error) {
 	c.d.Keys, c.d.Found = len(c.logs), c.found.Counts
-	reason := fmt.Sprintf("no violation found in %s sent and %d polled, on %s", number.Of(c.d.Sent, "message"), c.d.Polled, number.Of(c.d.Keys, "key"))
+	reason := fmt.Sprintf("no violation found in %s sent and %d polled, on %s", humanize.Count(c.d.Sent, "message"), c.d.Polled, humanize.Count(c.d.Keys, "key"))
 	if c.d.Allowed > 0 {
 		reason += fmt.Sprintf("; processes that subscribe skipped or repeated messages %d times, as they may", c.d.Allowed)
 	}
 	if c.d.Duplicated > 0 {
-		reason += fmt.Sprintf("; the promise allows the %s", number.Of(c.d.Duplicated, "duplicate"))
+		reason += fmt.Sprintf("; the promise allows the %s", humanize.Count(c.d.Duplicated, "duplicate"))
 	}
 	res, err := c.found.Result(reason, c.d)
 	switch {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 	"github.com/capstan-dev/capstan/checker/internal/linear/wgl"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/number"
 )
 
 // problem is one key whose operations have been decoded.
@@ -127,7 +127,7 @@ func (s preSteps) describe() []string {
 	out := []string{}
 	note := func(n int, format string) {
 		if n > 0 {
-			out = append(out, fmt.Sprintf(format, number.Text(n)))
+			out = append(out, fmt.Sprintf(format, humanize.Number(n)))
 		}
 	}
 	note(s.dropped, "dropped %s crashed operations whose effect nobody can have seen")

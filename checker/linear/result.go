@@ -14,7 +14,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/failedcas"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // resultData holds the figures in the field Data of the result.
@@ -97,13 +97,13 @@ func (l *linear) result(stop *atomic.Bool, h *history.History, t *history.Table,
 		if open[0].why == spec.OutOfTime {
 			res.Shortfall = checker.OutOfTime
 		}
-		res.Reason = open[0].reason + onKeys(open, len(results)) + fmt.Sprintf(" (%s operations)", number.Text(open[0].counts.calls))
+		res.Reason = open[0].reason + onKeys(open, len(results)) + fmt.Sprintf(" (%s operations)", humanize.Number(open[0].counts.calls))
 	case acknowledged == 0:
 		res.Verdict, res.Reason = checker.Unknown, "the history has no acknowledged (ok) operation"
 	default:
-		res.Reason = fmt.Sprintf("no violation found in %s operations", number.Text(d.Ops))
+		res.Reason = fmt.Sprintf("no violation found in %s operations", humanize.Number(d.Ops))
 		if len(results) > 1 || results[0].name != "" {
-			res.Reason += fmt.Sprintf(" on %s %s", number.Text(len(results)), map[bool]string{true: "key", false: "keys"}[len(results) == 1])
+			res.Reason += fmt.Sprintf(" on %s %s", humanize.Number(len(results)), map[bool]string{true: "key", false: "keys"}[len(results) == 1])
 		}
 		res.Reason += "; a linearization of each key was verified"
 	}
@@ -122,15 +122,15 @@ func (l *linear) result(stop *atomic.Bool, h *history.History, t *history.Table,
 func (d resultData) writeNotes() []string {
 	var out []string
 	for _, name := range slices.Sorted(maps.Keys(d.Deciders)) {
-		out = append(out, fmt.Sprintf("%s decided %s of %s keys", name, number.Text(d.Deciders[name]), number.Text(d.Keys)))
+		out = append(out, fmt.Sprintf("%s decided %s of %s keys", name, humanize.Number(d.Deciders[name]), humanize.Number(d.Keys)))
 	}
 	if d.Certified > 0 {
-		out = append(out, fmt.Sprintf("verified the linearizations of %s keys", number.Text(d.Certified)))
+		out = append(out, fmt.Sprintf("verified the linearizations of %s keys", humanize.Number(d.Certified)))
 	}
 	if !slices.Contains(d.Without, StepSecond) {
-		note := fmt.Sprintf("porcupine came to the same verdict on %s of %s", number.Text(d.Seconded), number.Of(d.Keys, "key"))
+		note := fmt.Sprintf("porcupine came to the same verdict on %s of %s", humanize.Number(d.Seconded), humanize.Count(d.Keys, "key"))
 		if d.Seconded < d.Keys-len(d.Undecided) {
-			note += fmt.Sprintf("; the others did not fit into its budget of %s steps", number.Text(int(keySteps(d.Ops))))
+			note += fmt.Sprintf("; the others did not fit into its budget of %s steps", humanize.Number(int(keySteps(d.Ops))))
 		}
 		out = append(out, note)
 	}
@@ -138,7 +138,7 @@ func (d resultData) writeNotes() []string {
 	const most = 5
 	passed := slices.Sorted(maps.Keys(d.Passed))
 	for _, why := range passed[:min(len(passed), most)] {
-		out = append(out, fmt.Sprintf("%s (%s keys)", why, number.Text(d.Passed[why])))
+		out = append(out, fmt.Sprintf("%s (%s keys)", why, humanize.Number(d.Passed[why])))
 	}
 	if len(d.Without) > 0 {
 		out = append(out, "left out: "+strings.Join(d.Without, ", "))
@@ -161,9 +161,9 @@ func onKeys(rs []keyResult, of int) string {
 		s = " on keys " + strings.Join(names, ", ")
 	}
 	if more := len(rs) - len(names); more > 0 {
-		s += fmt.Sprintf(" and %s more", number.Text(more))
+		s += fmt.Sprintf(" and %s more", humanize.Number(more))
 	}
-	return s + fmt.Sprintf(" of %s", number.Text(of))
+	return s + fmt.Sprintf(" of %s", humanize.Number(of))
 }
 
 // explainKeys returns the witnesses of the illegal keys. The earliest witness

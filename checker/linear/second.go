@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // These are porcupine's budgets, in the steps of spec.SecondOpinion.
@@ -91,7 +91,7 @@ func (x *object[S, In, Out]) drawOps(ops []spec.Op[In, Out], show func(n int) sh
 		} else if jsonvalue.IsNull(o.in) && jsonvalue.IsNull(o.out) && (e.F == "read" || e.F == "get") {
 			text += " → null"
 		}
-		return text, fmt.Sprintf("%s, event %d", words.Process(e.Process, e.Node), e.Index), e.Process
+		return text, fmt.Sprintf("%s, event %d", humanize.Process(e.Process, e.Node), e.Index), e.Process
 	}})
 }
 

@@ -95,7 +95,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/versions"
 	"github.com/capstan-dev/capstan/checker/staleness"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/settled"
+	"github.com/capstan-dev/capstan/internal/finalread"
 )
 
 // Options holds facts about the history that the history itself does not
@@ -244,7 +244,7 @@ func Measure(ctx context.Context, h *history.History, o Options) (r Report, ok b
 	if err != nil {
 		return r, false, fmt.Errorf("measure durability: %w", err)
 	}
-	m := &meter{Table: t, ctx: ctx, o: o, places: place.NewIndex[Group](h), nodes: place.Nodes(h), readable: history.Readable(h), healed: settled.Healed(h)}
+	m := &meter{Table: t, ctx: ctx, o: o, places: place.NewIndex[Group](h), nodes: place.Nodes(h), readable: history.Readable(h), healed: finalread.Healed(h)}
 	registers := &registerMeter{meter: m, byNode: make([][]versions.Observation, len(m.nodes))}
 	for m.key = range t.Keys {
 		m.quiet = m.healed

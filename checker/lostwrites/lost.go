@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/settled"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/finalread"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 func (v *version) isAcknowledged() bool { return v.Sets == 1 && v.ack < never }
@@ -52,7 +52,7 @@ func (k *registerMeter) findLost() {
 		}
 		older, _ := slices.BinarySearch(visible, v.Call)
 		isLost := true
-		if !returned[v.value] && end.FateOf(len(finals)-older, v.last >= last.At) == settled.Lost {
+		if !returned[v.value] && end.FateOf(len(finals)-older, v.last >= last.At) == finalread.Lost {
 			k.count(lost, &v.write, func() (string, []int32) { return k.describeFinalReads(reads, finals) })
 		} else if cas := line.ignoring(v); cas != nil {
 			k.count(lost, &v.write, func() (string, []int32) { return k.describeLineage(cas, finals[0]) })
@@ -187,7 +187,7 @@ func (k *registerMeter) describeFinalReads(reads, finals []observation) (string,
 			delete(last, of(read))
 			v := &k.versions[l.Value]
 			ops = append(ops, l.Op, v.op, k.firstWitness(v))
-			parts = append(parts, fmt.Sprintf("%s to %s at %s", k.names.Text(l.Value), k.who(l.Op), words.Time(l.End)))
+			parts = append(parts, fmt.Sprintf("%s to %s at %s", k.names.Text(l.Value), k.who(l.Op), humanize.Time(l.End)))
 		}
 	}
 	return "after the cluster had settled, every node still returned an older value: " + strings.Join(parts, ", "), ops
@@ -196,6 +196,6 @@ func (k *registerMeter) describeFinalReads(reads, finals []observation) (string,
 func (k *registerMeter) describeLineage(to *version, final observation) (string, []int32) {
 	from := &k.versions[to.From]
 	text := fmt.Sprintf("the compare-and-set from %s to %s by %s, invoked at %s, replaced an older value; it led to %s, which the last reads returned",
-		k.names.Text(from.value), k.names.Text(to.value), k.who(to.op), words.Time(to.Call), k.names.Text(final.Value))
+		k.names.Text(from.value), k.names.Text(to.value), k.who(to.op), humanize.Time(to.Call), k.names.Text(final.Value))
 	return text, []int32{to.op, final.Op, k.firstWitness(to), k.firstWitness(from), from.op}
 }

@@ -8,9 +8,9 @@ import (
 
 	"github.com/capstan-dev/capstan/checker/internal/place"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/finalread"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/settled"
-	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // meter collects the figures of all keys, one after the other. Operations are numbered as
@@ -21,14 +21,14 @@ type meter struct {
 	o        Options
 	nodes    []string // sorted
 	readable []string // the nodes that could be read at the end
-	healed   settled.Moment
+	healed   finalread.Moment
 	places   *place.Index[Group]
 	found    [len(kindNames)][]Finding // the earliest ones, sorted by time
 	r        Report
 
 	key   int
 	names *jsonvalue.Names // of its values
-	quiet settled.Moment
+	quiet finalread.Moment
 }
 
 type kind int
@@ -62,7 +62,7 @@ func (m *meter) call(op int32) history.Pair { return m.Pair(m.key, int(op)) }
 
 func (m *meter) who(op int32) string {
 	e := m.call(op).Invoke
-	return words.Process(e.Process, e.Node)
+	return humanize.Process(e.Process, e.Node)
 }
 
 // nodeOf returns the position of an operation's node in m.nodes, if it has one.
@@ -78,21 +78,21 @@ func (m *meter) addUpdate(w *write, op int32) {
 	if p.Outcome() == history.OK {
 		last, ack = p.Complete, p.Complete.Time
 	}
-	m.quiet = settled.Later(m.quiet, settled.MomentOf(last))
+	m.quiet = finalread.Later(m.quiet, finalread.MomentOf(last))
 	if w.op < 0 || ack < w.ack {
 		w.op, w.ack, w.at, w.place = op, ack, last.Time, m.places.At(last.Time, p.Invoke.Node)
 	}
 }
 
 // endOf finds the final ones among some answered reads, and says when the last of them began.
-func (m *meter) endOf(reads []int32) (end settled.End, last settled.Moment) {
-	all := make([]settled.Read, len(reads))
+func (m *meter) endOf(reads []int32) (end finalread.End, last finalread.Moment) {
+	all := make([]finalread.Read, len(reads))
 	for i, op := range reads {
 		e := m.call(op).Invoke
-		all[i] = settled.Read{Node: e.Node, Process: e.Process, Begun: settled.MomentOf(e)}
+		all[i] = finalread.Read{Node: e.Node, Process: e.Process, Begun: finalread.MomentOf(e)}
 	}
-	if end = settled.EndOf(all, m.quiet, m.readable); len(end.Finals) == 0 {
-		return end, settled.Moment{At: never}
+	if end = finalread.EndOf(all, m.quiet, m.readable); len(end.Finals) == 0 {
+		return end, finalread.Moment{At: never}
 	}
 	return end, all[end.Finals[len(end.Finals)-1]].Begun
 }
@@ -154,7 +154,7 @@ func (m *meter) describe(k kind, w *write, why witness) Finding {
 	text, ops := why()
 	f := Finding{Kind: kindNames[k], Key: m.Keys[m.key], Value: m.names.Text(w.value), At: w.at, Text: text}
 	if k == lost {
-		f.Text = m.describeWrite(w) + " was acknowledged at " + words.Time(w.ack) + " and is lost: " + text
+		f.Text = m.describeWrite(w) + " was acknowledged at " + humanize.Time(w.ack) + " and is lost: " + text
 	}
 	if p := w.place; p != nil {
 		f.Phase, f.Node, f.Side = m.places.Phases[p.Phase].Name, p.Node, p.Side

@@ -7,7 +7,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // findReturned finds values that were returned again after they had been replaced. A
@@ -99,13 +99,13 @@ func otherBetween(observations []observation, after time.Duration, again *observ
 func (k *registerMeter) describeResurrected(v *version, newer, again *observation) (string, []int32) {
 	w := &k.versions[newer.Value]
 	text := fmt.Sprintf("%s was present by %s. Then %s, invoked at %s, replaced it. %s saw %s at %s, but after that, at %s, %s saw %[1]s again",
-		k.names.Text(v.value), words.Time(v.VisibleAt), k.describeWrite(&w.write), words.Time(w.Call),
-		k.who(newer.Op), k.names.Text(w.value), words.Time(newer.End), words.Time(again.Begin), k.who(again.Op))
+		k.names.Text(v.value), humanize.Time(v.VisibleAt), k.describeWrite(&w.write), humanize.Time(w.Call),
+		k.who(newer.Op), k.names.Text(w.value), humanize.Time(newer.End), humanize.Time(again.Begin), k.who(again.Op))
 	return text, []int32{k.firstWitness(v), w.op, newer.Op, again.Op}
 }
 
 func (k *registerMeter) describeDuplicated(v *version, other, again *observation) (string, []int32) {
 	text := fmt.Sprintf("%s was written once, and was seen. Then, at %s, %s saw %s instead. After that, at %s, %s saw %[1]s again",
-		k.names.Text(v.value), words.Time(other.End), k.who(other.Op), k.names.Text(other.Value), words.Time(again.Begin), k.who(again.Op))
+		k.names.Text(v.value), humanize.Time(other.End), k.who(other.Op), k.names.Text(other.Value), humanize.Time(again.Begin), k.who(again.Op))
 	return text, []int32{k.firstWitness(v), k.versions[other.Value].op, other.Op, again.Op}
 }

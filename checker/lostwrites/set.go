@@ -11,20 +11,20 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/finalread"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/settled"
-	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // element holds the known facts about one element of a set.
 type element struct {
 	write
 	text  json.RawMessage
-	first *reading       // the first read that returned it, or nil
-	last  *reading       // the last read in which it was counted
-	seen  settled.Moment // when the last read with the element returned
-	next  int32          // the element that followed it in the last read, or -1
-	held  int32          // number of final reads that returned it
+	first *reading         // the first read that returned it, or nil
+	last  *reading         // the last read in which it was counted
+	seen  finalread.Moment // when the last read with the element returned
+	next  int32            // the element that followed it in the last read, or -1
+	held  int32            // number of final reads that returned it
 }
 
 // reading is one answered read of a set.
@@ -101,11 +101,11 @@ func (b *setMeter) elementAfter(last int32, v json.RawMessage) int32 {
 // only once in a read.
 func (b *setMeter) findDuplicated() {
 	for _, r := range b.reads {
-		returned := settled.MomentOf(b.call(r.op).Complete)
+		returned := finalread.MomentOf(b.call(r.op).Complete)
 		r.has = slices.DeleteFunc(r.has, func(n int32) bool {
 			e := &b.elements[n]
 			again := e.last == r
-			if e.first, e.last, e.seen = cmp.Or(e.first, r), r, settled.Later(e.seen, returned); again {
+			if e.first, e.last, e.seen = cmp.Or(e.first, r), r, finalread.Later(e.seen, returned); again {
 				b.count(duplicated, &e.write, func() (string, []int32) {
 					return fmt.Sprintf("element %s is more than once in the read of %s", b.names.Text(n), b.describeRead(r)), []int32{e.first.op, r.op}
 				})
@@ -115,7 +115,9 @@ func (b *setMeter) findDuplicated() {
 	}
 }
 
-func (b *setMeter) describeRead(r *reading) string { return b.who(r.op) + " at " + words.Time(r.end) }
+func (b *setMeter) describeRead(r *reading) string {
+	return b.who(r.op) + " at " + humanize.Time(r.end)
+}
 
 // findLost finds acknowledged elements that are missing in some final read.
 func (b *setMeter) findLost() {
@@ -139,10 +141,10 @@ func (b *setMeter) findLost() {
 			continue
 		}
 		fate := end.FateOf(int(e.held), last.Before(e.seen))
-		if fate != settled.Unknown && fate != settled.Kept {
-			b.count(lost, &e.write, onlyIf(fate == settled.Lost, func() (string, []int32) { return b.describeLoss(e, end.Finals) }))
+		if fate != finalread.Unknown && fate != finalread.Kept {
+			b.count(lost, &e.write, onlyIf(fate == finalread.Lost, func() (string, []int32) { return b.describeLoss(e, end.Finals) }))
 		}
-		b.countAcknowledged(&e.write, e.first != nil, fate == settled.Lost)
+		b.countAcknowledged(&e.write, e.first != nil, fate == finalread.Lost)
 	}
 }
 
@@ -202,7 +204,7 @@ func (b *setMeter) watchElements(reads []*reading, certain bool) {
 				e := &b.elements[n]
 				b.count(resurrected, &e.write, onlyIf(certain, func() (string, []int32) {
 					text := fmt.Sprintf("element %s was read, was missing from the read of %s that began at %s, and was in the read of %s that began at %s",
-						b.names.Text(n), b.who(s.without.op), words.Time(s.without.begin), b.who(r.op), words.Time(r.begin))
+						b.names.Text(n), b.who(s.without.op), humanize.Time(s.without.begin), b.who(r.op), humanize.Time(r.begin))
 					return text, []int32{e.first.op, s.without.op, r.op}
 				}))
 			}

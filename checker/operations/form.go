@@ -8,7 +8,7 @@ import (
 	"unicode"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // Form describes the operations of a model by a text, for example "write v,
@@ -331,7 +331,7 @@ func (s *Survey) String() string {
 		if o.Args == Steps { // String lists the micro-operations of transactions instead
 			continue
 		}
-		text := words.Name(o.Name)
+		text := humanize.Name(o.Name)
 		if o.Answers&^Null != 0 && o.Answers != o.Args {
 			text += fmt.Sprintf(" of %v", o.Answers&^Null)
 		}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // These are the stages of a run. Each phase belongs to one of these stages.
@@ -146,4 +146,4 @@ func (l *Timeline) SideOf(phase int, node string) string {
 }
 
 // FormatSpan returns the time between two events as text.
-func FormatSpan(d time.Duration) string { return words.Gap(d) }
+func FormatSpan(d time.Duration) string { return humanize.Gap(d) }

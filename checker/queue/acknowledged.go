@@ -8,8 +8,8 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/number"
 )
 
 // NewAcknowledged returns the checker named "queue", for queues that keep an
@@ -88,12 +88,12 @@ func (a acknowledged) Check(ctx context.Context, h *history.History) (checker.Re
 	}
 	if l.d.Lost > 1 {
 		first := slices.IndexFunc(l.found.Anomalies, func(a checker.Anomaly) bool { return a.Kind == "lost" })
-		l.found.Anomalies[first].Text += fmt.Sprintf(" (%s are lost in all)", number.Of(l.d.Lost, "element"))
+		l.found.Anomalies[first].Text += fmt.Sprintf(" (%s are lost in all)", humanize.Count(l.d.Lost, "element"))
 	}
 	for _, q := range l.lines {
 		l.findOvertaken(q)
 	}
-	reason := "no violation found in " + number.Of(l.d.Acknowledged, "element")
+	reason := "no violation found in " + humanize.Count(l.d.Acknowledged, "element")
 	if l.d.Recovered > 0 {
 		reason += fmt.Sprintf("; %d more came out after an enqueue of unknown outcome", l.d.Recovered)
 	}
@@ -107,7 +107,7 @@ func (a acknowledged) Check(ctx context.Context, h *history.History) (checker.Re
 	case l.d.Acknowledged == 0:
 		res.Verdict, res.Reason = checker.Unknown, "nothing was enqueued"
 	case unproven > 0:
-		res.Verdict, res.Reason = checker.Unknown, fmt.Sprintf("no drain found the queue empty after %s, so it is unknown whether anything was lost", number.Of(unproven, "element"))
+		res.Verdict, res.Reason = checker.Unknown, fmt.Sprintf("no drain found the queue empty after %s, so it is unknown whether anything was lost", humanize.Count(unproven, "element"))
 	}
 	return res, err
 }
@@ -281,7 +281,7 @@ func (l *ledger) findOvertaken(q *line) {
 			text := fmt.Sprintf("%s enqueued element %s and then %s into key %s, but %[3]s came out to %[5]s, before the dequeue that got %[2]s began, by %[6]s",
 				checker.DescribeProcess(slow.enqueue.Invoke), l.names.Text(o.slow), l.names.Text(o.fast), q.name, describeEvent(fast.out.Complete), describeEvent(slow.first.Invoke))
 			if excused > 0 {
-				text += fmt.Sprintf(" (more elements were overtaken than the %s of unknown outcome can have held)", number.Of(excused, "dequeue"))
+				text += fmt.Sprintf(" (more elements were overtaken than the %s of unknown outcome can have held)", humanize.Count(excused, "dequeue"))
 			}
 			return text
 		}, slow.enqueue.Invoke, slow.enqueue.Complete, fast.enqueue.Invoke, fast.enqueue.Complete, fast.out.Invoke, fast.out.Complete, slow.first.Invoke, slow.first.Complete)

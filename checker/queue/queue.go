@@ -11,8 +11,8 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // New returns the checker named "total-queue". The history consists of the
@@ -129,7 +129,7 @@ func (c *check) addCall(p history.Pair) error {
 			return fmt.Errorf("event %d is an ok drain with the value %.60s, want a list of elements", p.Complete.Index, p.Complete.Value)
 		}
 	default:
-		return fmt.Errorf("%s does %s, but total-queue knows enqueue, dequeue and drain only", words.Process(p.Process(), ""), p.F())
+		return fmt.Errorf("%s does %s, but total-queue knows enqueue, dequeue and drain only", humanize.Process(p.Process(), ""), p.F())
 	}
 	return nil
 }

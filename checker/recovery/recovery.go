@@ -77,7 +77,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/place"
 	"github.com/capstan-dev/capstan/checker/phase"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // Options contains the limits that the package comment explains. If a limit is
@@ -314,7 +314,7 @@ func (f *Fault) measureAnswers(r *Row, calls []*call) {
 	r.Fresh = first(" on a connection opened after the heal", func(c *call) bool { return c.opened >= f.Healed })
 }
 
-func (f *Fault) untilText() string { return words.Time(f.Until) }
+func (f *Fault) untilText() string { return humanize.Time(f.Until) }
 
 // measureErrors finds out when the errors were over, and when the last one was.
 func (f *Fault) measureErrors(r *Row, calls []*call, o Options) {

@@ -8,7 +8,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/place"
 	"github.com/capstan-dev/capstan/checker/phase"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // measureAgreement finds out, for each fault, when all replicas returned the
@@ -89,7 +89,7 @@ func (f *Fault) explainAbsence(nodes int) {
 	case r.Keys == 0:
 		r.Agreed = absent("nothing that can be read was updated during the fault")
 	case r.Differ > 0:
-		r.Agreed = absent("on %s the nodes' last reads until %s differ", number.Of(r.Differ, "key"), f.untilText())
+		r.Agreed = absent("on %s the nodes' last reads until %s differ", humanize.Count(r.Differ, "key"), f.untilText())
 	case r.Agree == 0:
 		r.Agreed = absent("no key was read through every node before its next update, or until %s", f.untilText())
 	}

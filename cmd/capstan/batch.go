@@ -18,7 +18,7 @@ import (
 
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/internal/storedplan"
 	"github.com/capstan-dev/capstan/plan"
@@ -147,7 +147,7 @@ func (b *batch) chooseDirs(cells []cell) []string {
 	}
 	if len(others) > 0 && b.shard == "" {
 		fmt.Fprintf(b.err, "warning: %s also contains %s that the matrix does not have now, like %s\n",
-			b.dir, number.Of(len(others), "run"), filepath.Base(slices.Min(slices.Collect(maps.Values(others)))))
+			b.dir, humanize.Count(len(others), "run"), filepath.Base(slices.Min(slices.Collect(maps.Values(others)))))
 	}
 	return dirs
 }
@@ -191,7 +191,7 @@ func nameRuns(cells []cell, errs []error) []error {
 		}
 		name := cells[i].name
 		if n := more[err.Error()] - 1; n > 0 {
-			name += " and " + number.Of(n, "more run")
+			name += " and " + humanize.Count(n, "more run")
 		}
 		more[err.Error()] = 0
 		named = append(named, fmt.Errorf("%s: %w", name, err))

@@ -23,8 +23,8 @@ import (
 	"github.com/capstan-dev/capstan/cmd/internal/etcdreport"
 	"github.com/capstan-dev/capstan/harness/recorded"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/memory"
-	"github.com/capstan-dev/capstan/internal/words"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 )
@@ -175,10 +175,10 @@ func (a *app) check(files []string, o recorded.Options, report string, asJSON bo
 			}
 			fmt.Fprintf(a.out, "%s\n", b)
 		} else {
-			fmt.Fprintf(a.out, "%s\t%s\t%s\n", words.Name(f), res.Verdict, oneLine(res.Reason))
+			fmt.Fprintf(a.out, "%s\t%s\t%s\n", humanize.Name(f), res.Verdict, oneLine(res.Reason))
 			for _, c := range res.Required {
 				if c.Verdict != checker.Valid {
-					fmt.Fprintf(a.err, "note: %s: missed requirement: %s\n", words.Name(f), oneLine(c.Reason))
+					fmt.Fprintf(a.err, "note: %s: missed requirement: %s\n", humanize.Name(f), oneLine(c.Reason))
 				}
 			}
 		}
@@ -243,14 +243,14 @@ func (a *app) checkFile(path string, o recorded.Options, report string) (res rep
 		res, err = etcdreport.Check(a.stop, path, o.Timeout, o.Memory)
 		return res, false, err
 	}
-	o.Note = func(s string) { fmt.Fprintf(a.err, "note: %s\n", words.Line(s)) }
+	o.Note = func(s string) { fmt.Fprintf(a.err, "note: %s\n", humanize.Line(s)) }
 	if isRun && o.Model == "" {
 		res, err = a.checkRun(dir, o, p.Step)
 		res.File = path
 		return res, false, err
 	}
 	if info, err := plan.Dir(dir).ReadInfo(); err == nil && info.Recorded != nil {
-		o.Note(fmt.Sprintf("%s: this check does not repeat earlier options; the report was made by: %s", words.Name(dir), oneLine(info.Command)))
+		o.Note(fmt.Sprintf("%s: this check does not repeat earlier options; the report was made by: %s", humanize.Name(dir), oneLine(info.Command)))
 	}
 	return a.checkHistory(path, o, report, p.Step)
 }

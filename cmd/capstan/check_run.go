@@ -12,7 +12,7 @@ import (
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
 	"github.com/capstan-dev/capstan/harness/recorded"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 	"github.com/capstan-dev/capstan/workloads"
@@ -30,10 +30,10 @@ func checkFolderFlags(flags *pflag.FlagSet, paths []string) (err error) {
 		forEtcd := f.Name == "consistency" && f.Value.String() == "linearizable"
 		for _, path := range paths {
 			if _, isRun := runDirOf(path); isRun && !forRun {
-				err = usage("--%s needs --model, because %s is a run, whose workload chooses the checks", f.Name, words.Name(path))
+				err = usage("--%s needs --model, because %s is a run, whose workload chooses the checks", f.Name, humanize.Name(path))
 			} else if !isRun && etcdreport.Is(path) && !forEtcd {
 				err = usage("--%s does not go with %s, a report of etcd's robustness tests; --timeout, --memory and --json do",
-					f.Name, words.Name(path))
+					f.Name, humanize.Name(path))
 			}
 		}
 	})

@@ -8,8 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capstan-dev/capstan/internal/number"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 )
@@ -99,7 +98,7 @@ func (a *app) publishStep(all []runSummary, table string) error {
 	if err != nil {
 		return fmt.Errorf("write the summary of the step: %w", err)
 	}
-	text := words.Text(a.mask(summary(all, bad, table)))
+	text := humanize.Text(a.mask(summary(all, bad, table)))
 	if _, err := f.WriteString(cutText(text, maxSummary-int(info.Size()))); err != nil {
 		return fmt.Errorf("write the summary of the step: %w", err)
 	}
@@ -117,7 +116,7 @@ func summary(all, bad []runSummary, table string) string {
 		fmt.Fprintf(&b, "## %s\n\n**%s**: %s\n\n%s\n%s\n", escapeMarkdown(o.headline), escapeMarkdown(o.name), escapeMarkdown(o.reason), codeBlock(o.details), table)
 		return b.String()
 	}
-	fmt.Fprintf(&b, "## capstan: %s of %s need a look\n\n", number.Text(len(bad)), number.Of(len(all), "run"))
+	fmt.Fprintf(&b, "## capstan: %s of %s need a look\n\n", humanize.Number(len(bad)), humanize.Count(len(all), "run"))
 	for _, o := range bad[:min(len(bad), maxDetails)] {
 		fmt.Fprintf(&b, "<details><summary>%s: %s</summary>\n\n%s\n</details>\n", escapeMarkdown(o.name), escapeMarkdown(o.headline), codeBlock(o.reason+"\n"+o.details))
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/checker/availability"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // pictureWidth is the number of columns for the time of a run.
@@ -34,7 +34,7 @@ func drawPicture(a *availability.Report) string {
 	for _, side := range rows {
 		fmt.Fprintf(&b, "%-9s %s\n", side, drawPhases(a, end, func(p availability.Phase) rune { return drawBar(answeredIn(a, p, side)) }))
 	}
-	last := words.PreciseTime(end, 0)
+	last := humanize.PreciseTime(end, 0)
 	fmt.Fprintf(&b, "%-9s 0 s%*s\n", "", pictureWidth-3, last)
 	b.WriteString("The height is the share of calls that were answered.\n")
 	return b.String()

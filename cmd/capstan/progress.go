@@ -15,7 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // screen writes messages for people to stderr. On a terminal, the last lines show the runs in
@@ -187,7 +187,7 @@ func (s *screen) draw() {
 			break
 		}
 		if status := p.status(); status != "" {
-			lines = append(lines, fmt.Sprintf("%s  %s%s", s.clock(), words.Line(p.name), words.Line(status)))
+			lines = append(lines, fmt.Sprintf("%s  %s%s", s.clock(), humanize.Line(p.name), humanize.Line(status)))
 			own := s.wrapLine(lines[len(lines)-1])
 			if len(own) > maxOwn {
 				own = append(own[:maxOwn-1], own[maxOwn-1]+" …")
@@ -304,7 +304,7 @@ func (p *progress) Found(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.found = text
-	p.printLine(p.name, fmt.Sprintf("first violation after %s: %s", words.PreciseTime(p.at, 1), words.Line(text)))
+	p.printLine(p.name, fmt.Sprintf("first violation after %s: %s", humanize.PreciseTime(p.at, 1), humanize.Line(text)))
 }
 
 // Event counts the events of clients, and prints the events of faults.
@@ -348,10 +348,10 @@ func (p *progress) noteFault(e history.Event) {
 		p.faults = append(p.faults, d)
 	}
 	fault := fmt.Sprintf("fault %d %s", d.ID, d.Fault)
-	at := words.PreciseTime(e.Time, 1) + " of the run"
+	at := humanize.PreciseTime(e.Time, 1) + " of the run"
 	switch {
 	case e.Err != "":
-		p.printLine(p.name, fmt.Sprintf("%s at %s: %s", fault, at, words.Line(e.Err)))
+		p.printLine(p.name, fmt.Sprintf("%s at %s: %s", fault, at, humanize.Line(e.Err)))
 	case d.State == history.Masked:
 		p.printLine(p.name, fmt.Sprintf("%s is masked at %s: %s", fault, at, d.Proof))
 	case !d.Proven:
@@ -365,14 +365,14 @@ func (p *progress) noteFault(e history.Event) {
 func (p *progress) status() string {
 	if p.ended > 0 && strings.HasPrefix(p.phase, "running") {
 		what, limit, _ := strings.Cut(p.phase, " for ")
-		return fmt.Sprintf("%s, %s of %s: %s", what, words.PreciseTime(p.at, 0), limit, p.traffic())
+		return fmt.Sprintf("%s, %s of %s: %s", what, humanize.PreciseTime(p.at, 0), limit, p.traffic())
 	}
 	text := p.phase
 	if p.step != "" {
 		text = strings.TrimPrefix(text+": "+p.step, ": ")
 	}
 	if d := time.Since(p.since); d >= time.Second && text != "" {
-		text += ", for " + words.PreciseTime(d, 0)
+		text += ", for " + humanize.PreciseTime(d, 0)
 	}
 	return text
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
@@ -168,6 +168,6 @@ func (a *app) reportAll(dirs []string, v overviewFlags) error {
 		}
 		runs = append(runs, overview.Describe(filepath.Base(dir), run, err))
 	}
-	fmt.Fprintf(a.err, "wrote report.html, results.json and junit.xml of %d of %s\n", written, number.Of(len(dirs), "run"))
+	fmt.Fprintf(a.err, "wrote report.html, results.json and junit.xml of %d of %s\n", written, humanize.Count(len(dirs), "run"))
 	return a.printOverview(runs, v)
 }

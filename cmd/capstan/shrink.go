@@ -18,7 +18,7 @@ import (
 	"github.com/capstan-dev/capstan/harness/catalog"
 	"github.com/capstan-dev/capstan/harness/shrink"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
@@ -190,7 +190,7 @@ func (f *bisectFlags) findVersions(s harness.Experiment) (shrink.Releases, error
 		} else if err != nil {
 			return r, withCode(exitEnvironment, fmt.Errorf("%w; you can also name the releases with --versions", err))
 		}
-		fmt.Fprintf(f.err, "%s  %s: %s\n", f.err.clock(), number.Of(len(r.Names), "release"), strings.Join(r.Names, ", "))
+		fmt.Fprintf(f.err, "%s  %s: %s\n", f.err.clock(), humanize.Count(len(r.Names), "release"), strings.Join(r.Names, ", "))
 	}
 	if len(r.Names) < 2 {
 		return r, usage("want at least two releases, the oldest first")

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // textWriter is the last guard for what histories and servers have chosen: nothing that
@@ -27,7 +27,7 @@ func newTextWriter(w io.Writer, args []string) *textWriter {
 	var pairs []string
 	for _, arg := range args {
 		if strings.Contains(strings.TrimSpace(arg), "\n") {
-			pairs = append(pairs, arg, words.Line(arg))
+			pairs = append(pairs, arg, humanize.Line(arg))
 		}
 	}
 	return &textWriter{w: w, arguments: strings.NewReplacer(pairs...)}
@@ -53,7 +53,7 @@ func (t *textWriter) flush() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.held != "" {
-		_, _ = io.WriteString(t.w, words.Text(t.held)) // maskingWriter remembers an error
+		_, _ = io.WriteString(t.w, humanize.Text(t.held)) // maskingWriter remembers an error
 		t.held = ""
 	}
 }
@@ -79,7 +79,7 @@ var runnerCommand = regexp.MustCompile(`(?m)^([\s\p{Z}]*):(:[^0-9])`)
 // harmless escapes the control characters and the commands in a text. inLine is true if the
 // text continues a line.
 func harmless(text string, inLine bool) string {
-	text = strings.ReplaceAll(words.Text(text), "##[", `##\u005b`)
+	text = strings.ReplaceAll(humanize.Text(text), "##[", `##\u005b`)
 	if !strings.Contains(text, "::") {
 		return text
 	}

@@ -22,7 +22,7 @@ import (
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
 	"github.com/capstan-dev/capstan/harness/live"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/targets"
@@ -116,7 +116,7 @@ func (a *app) startCluster(s harness.Experiment, name string) error {
 	if s.Topology.Pods {
 		p.Phase("attaching to the pods of " + s.Plan.Target)
 	} else {
-		p.Phase(fmt.Sprintf("starting %s with %s", s.Plan.Target, number.Of(s.Plan.Nodes, "node")))
+		p.Phase(fmt.Sprintf("starting %s with %s", s.Plan.Target, humanize.Count(s.Plan.Nodes, "node")))
 	}
 	sys, err := s.Target.Start(boot, s.Spec(name, harness.ForwardSteps(a.logger(), p.Step)))
 	if err == nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capstan-dev/capstan/harness/catalog"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/yamlfile"
 	"github.com/capstan-dev/capstan/plan"
 )
@@ -97,7 +97,7 @@ func (a *app) validate(files []string, asJSON bool) error {
 func (a *app) findMistakes(file string) (what string, found []*plan.Error) {
 	if isPlanFile(file) {
 		runs, found := a.mistakesInPlan(file)
-		return number.Of(runs, "run"), found
+		return humanize.Count(runs, "run"), found
 	}
 	_, err := catalog.All().File(file)
 	return "a system of your own", splitErrors(file, err)

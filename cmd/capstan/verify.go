@@ -14,7 +14,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/linear"
 	"github.com/capstan-dev/capstan/harness/recorded"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/output"
 )
 
@@ -117,6 +117,6 @@ func (a *app) verify(ctx context.Context, path, certificate string, o recorded.O
 	if err != nil {
 		return &exitError{code: exitInvalid, err: fmt.Errorf("%s: %w", certificate, err)}
 	}
-	fmt.Fprintf(a.out, "%s\tverified\t%s on %s\n", certificate, number.Of(ops, "operation"), number.Of(keys, "key"))
+	fmt.Fprintf(a.out, "%s\tverified\t%s on %s\n", certificate, humanize.Count(ops, "operation"), humanize.Count(keys, "key"))
 	return nil
 }

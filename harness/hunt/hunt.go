@@ -20,7 +20,7 @@ import (
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/shrink"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/internal/storedplan"
 	"github.com/capstan-dev/capstan/plan"
@@ -162,7 +162,7 @@ func (h *Hunt) save() error {
 	var runs []overview.Run
 	for _, g := range h.Groups {
 		r := g.Run
-		share := fmt.Sprintf("in %d of %s.", r.Times, number.Of(h.Total(), "run"))
+		share := fmt.Sprintf("in %d of %s.", r.Times, humanize.Count(h.Total(), "run"))
 		switch r.Outcome {
 		case overview.NoneFound:
 			r.Title = "No violation " + share
@@ -206,7 +206,7 @@ func (h *Hunt) String() string {
 			findings++
 		}
 	}
-	return fmt.Sprintf("%s, %s: %d with a violation, %d without, %d without a verdict", number.Of(findings, "finding"), number.Of(h.Total(), "run"),
+	return fmt.Sprintf("%s, %s: %d with a violation, %d without, %d without a verdict", humanize.Count(findings, "finding"), humanize.Count(h.Total(), "run"),
 		h.Total(overview.Broken, overview.Violated, overview.Allowed), h.Total(overview.NoneFound), h.Total(overview.Unknown, overview.NoRun))
 }
 

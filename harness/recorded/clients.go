@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strconv"
 
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/reports"
 )
 
@@ -29,7 +29,7 @@ func (o Options) nameClients(res *reports.Results, err error, names map[int]stri
 				told[process] = true
 				o.note("%s: %s is the client %q", res.File, process, names[n])
 			}
-			return words.Client(names[n], "")
+			return humanize.Client(names[n], "")
 		})
 	}
 	res.Reason = rename(res.Reason)

@@ -14,7 +14,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/linear"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/failedcas"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // operationQuestions lists the doubts about a history of operations. Those that change
@@ -214,6 +214,6 @@ func notFound(ctx context.Context, j *judgement) []doubt {
 		}
 	}
 	j.o.note("ignored %s of type %s that failed with an error like %.60q; if the system answered that there was no value, "+
-		"want the status ok and the value null", number.Of(len(reads), "call"), first.F, first.Err)
+		"want the status ok and the value null", humanize.Count(len(reads), "call"), first.F, first.Err)
 	return nil
 }

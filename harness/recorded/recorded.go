@@ -19,8 +19,8 @@ import (
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/failedcas"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/number"
 	"github.com/capstan-dev/capstan/reports"
 )
 
@@ -182,7 +182,7 @@ func (j *judgement) noteAssumptions(path string) {
 		o.note("%s: model set judges only the last reads; --model grow-set requires that every read is linearizable", path)
 	}
 	if n := o.ignoredReads(j.m, j.t); n > 0 {
-		o.note("%s: ignored %s of nil; --nil absent also checks such reads", path, number.Of(n, "read"))
+		o.note("%s: ignored %s of nil; --nil absent also checks such reads", path, humanize.Count(n, "read"))
 	}
 	if model == "cas-register" {
 		for _, note := range failedcas.Rule(o.FailedCAS).Notes(j.h) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/capstan-dev/capstan/harness"
-	"github.com/capstan-dev/capstan/internal/chance"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
+	"github.com/capstan-dev/capstan/internal/stats"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -90,14 +90,14 @@ type releaseSearch struct {
 	isOver func() bool
 	say    func(release int) // is called after each run of a release
 
-	runs   []chance.Share // for each release, the number of runs, and how many of them showed the violation
-	rate   chance.Share   // how often the violation occurs on the first release that showed it
-	errors []error        // for each release, why its last run has no answer; nil if it has one
-	done   bool           // no release is left to try
+	runs   []stats.Share // for each release, the number of runs, and how many of them showed the violation
+	rate   stats.Share   // how often the violation occurs on the first release that showed it
+	errors []error       // for each release, why its last run has no answer; nil if it has one
+	done   bool          // no release is left to try
 }
 
 func newReleaseSearch(n int, over func() bool, run func(int) (bool, error)) *releaseSearch {
-	return &releaseSearch{n: n, isOver: over, run: run, say: func(int) {}, runs: make([]chance.Share, n), errors: make([]error, n)}
+	return &releaseSearch{n: n, isOver: over, run: run, say: func(int) {}, runs: make([]stats.Share, n), errors: make([]error, n)}
 }
 
 const (
@@ -237,11 +237,11 @@ func (c *releaseSearch) describeRelease(i int, what string) string {
 	s := c.runs[i]
 	switch {
 	case s.N > 0:
-		return fmt.Sprintf("shows %s (%d of %s)", what, s.N, number.Of(s.All, "run"))
+		return fmt.Sprintf("shows %s (%d of %s)", what, s.N, humanize.Count(s.All, "run"))
 	case c.errors[i] != nil:
 		return fmt.Sprintf("is skipped: %v", c.errors[i])
 	}
-	return fmt.Sprintf("does not show %s (%s)", what, number.Of(s.All, "run"))
+	return fmt.Sprintf("does not show %s (%s)", what, humanize.Count(s.All, "run"))
 }
 
 // explainResult describes the result of the search in one or two sentences.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capstan-dev/capstan/internal/chance"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
+	"github.com/capstan-dev/capstan/internal/stats"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 )
@@ -26,8 +26,8 @@ type Result struct {
 	// Replays counts the repeated runs of the smallest plan, and how many of
 	// them showed the anomaly. If Exact is true, the same seed always shows the
 	// anomaly, and the replays had other seeds.
-	Replays chance.Share `json:"replays"`
-	Exact   bool         `json:"exact"`
+	Replays stats.Share `json:"replays"`
+	Exact   bool        `json:"exact"`
 	// Runs is the number of runs that the search made.
 	Runs int           `json:"runs"`
 	Took time.Duration `json:"took_ns"`
@@ -58,7 +58,7 @@ func sizeOf(c candidate) Size {
 func (r Result) explainFaults(before, after candidate) (matters, rest string) {
 	matters = "No fault matters: the violation comes without any."
 	if needed := describeFaults(after.Faults); !r.allNeeded {
-		matters = fmt.Sprintf("It is not known what matters: the search ended early, with %s left.", number.Of(len(after.Faults), "fault"))
+		matters = fmt.Sprintf("It is not known what matters: the search ended early, with %s left.", humanize.Count(len(after.Faults), "fault"))
 	} else if needed != "" {
 		matters = "What matters: " + needed + "."
 	}
@@ -123,7 +123,7 @@ func describeFault(f plan.Fault) string {
 // Title describes in one sentence what causes the anomaly in the smallest plan.
 func (r Result) Title() string {
 	if needed := describeFaults(r.faults); !r.allNeeded {
-		return fmt.Sprintf("The violation %s comes with %s. It is not known what matters.", r.Anomaly.Kind, number.Of(len(r.faults), "fault"))
+		return fmt.Sprintf("The violation %s comes with %s. It is not known what matters.", r.Anomaly.Kind, humanize.Count(len(r.faults), "fault"))
 	} else if needed != "" {
 		return fmt.Sprintf("The violation %s needs only %s.", r.Anomaly.Kind, needed)
 	}
@@ -133,7 +133,7 @@ func (r Result) Title() string {
 // Rate says how often the smallest plan shows the anomaly.
 func (r Result) Rate() string {
 	low, high := r.Replays.Interval()
-	text := fmt.Sprintf("%d of %s showed it (95 %%: %.0f–%.0f %%).", r.Replays.N, number.Of(r.Replays.All, "more run"), 100*low, 100*high)
+	text := fmt.Sprintf("%d of %s showed it (95 %%: %.0f–%.0f %%).", r.Replays.N, humanize.Count(r.Replays.All, "more run"), 100*low, 100*high)
 	switch {
 	case r.Replays.All == 0:
 		text = "There was no time to measure how often it comes."
@@ -155,10 +155,10 @@ func (r Result) Smaller() string {
 			parts = append(parts, fmt.Sprintf(format, args...))
 		}
 	}
-	add(a.Faults != b.Faults, "%d of %s", a.Faults, number.Of(b.Faults, "fault"))
+	add(a.Faults != b.Faults, "%d of %s", a.Faults, humanize.Count(b.Faults, "fault"))
 	add(a.Time != b.Time, "%s instead of %s", reports.Duration(a.Time), reports.Duration(b.Time))
-	add(a.Nodes != b.Nodes, "%d of %s", a.Nodes, number.Of(b.Nodes, "node"))
-	add(a.Clients != b.Clients, "%d of %s", a.Clients, number.Of(b.Clients, "client"))
+	add(a.Nodes != b.Nodes, "%d of %s", a.Nodes, humanize.Count(b.Nodes, "node"))
+	add(a.Clients != b.Clients, "%d of %s", a.Clients, humanize.Count(b.Clients, "client"))
 	add(a.Rate != b.Rate, "%g of %g operations a second", a.Rate, b.Rate)
 	switch {
 	case parts != nil:

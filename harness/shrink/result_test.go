@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/chance"
+	"github.com/capstan-dev/capstan/internal/stats"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -44,34 +44,34 @@ func TestSentences(t *testing.T) {
 		after   candidate
 		needed  bool
 		exact   bool
-		replays chance.Share
+		replays stats.Share
 		want    string
 	}{
-		{before, false, false, chance.Share{}, `
+		{before, false, false, stats.Share{}, `
 			The violation lost comes with 3 faults. It is not known what matters.
 			It is not known what matters: the search ended early, with 3 faults left.
 
 			There was no time to measure how often it comes.
 			Nothing is left out so far`},
-		{before, true, true, chance.Share{}, `
+		{before, true, true, stats.Share{}, `
 			The violation lost needs only a kill of n1 for 3.00 s, and a pause of n1 for 3.00 s, and a kill of n2 for 3.00 s.
 			What matters: a kill of n1 for 3.00 s, and a pause of n1 for 3.00 s, and a kill of n2 for 3.00 s.
 
 			This plan shows it each time. There was no time to measure how often it comes.
 			Nothing could be left out`},
-		{candidate{Plan: plan.Plan{TimeLimit: 2 * time.Second, Concurrency: 1, Rate: 2.5}, nodes: []string{"n1"}, faults: windows("kill:n1")}, true, false, chance.Share{N: 1, All: 1}, `
+		{candidate{Plan: plan.Plan{TimeLimit: 2 * time.Second, Concurrency: 1, Rate: 2.5}, nodes: []string{"n1"}, faults: windows("kill:n1")}, true, false, stats.Share{N: 1, All: 1}, `
 			The violation lost needs only a kill of n1 for 3.00 s.
 			What matters: a kill of n1 for 3.00 s.
 			2 other faults do not matter: 1 × pause, 1 × kill.
 			1 of 1 more run showed it (95 %: 21–100 %).
 			1 of 3 faults, 2.00 s instead of 60.0 s, 1 of 3 nodes, 1 of 10 clients, 2.5 of 100 operations a second`},
-		{candidate{Plan: before.Plan, nodes: before.nodes, faults: windows("kill:n1", "kill:n2")}, true, true, chance.Share{N: 7, All: 10}, `
+		{candidate{Plan: before.Plan, nodes: before.nodes, faults: windows("kill:n1", "kill:n2")}, true, true, stats.Share{N: 7, All: 10}, `
 			The violation lost needs only a kill of n1 for 3.00 s, and a kill of n2 for 3.00 s.
 			What matters: a kill of n1 for 3.00 s, and a kill of n2 for 3.00 s.
 			One other fault does not matter: 1 × pause.
 			This plan shows it each time. With other seeds, 7 of 10 more runs showed it (95 %: 40–89 %).
 			2 of 3 faults`},
-		{candidate{Plan: before.Plan, nodes: before.nodes}, true, true, chance.Share{N: 7, All: 10}, `
+		{candidate{Plan: before.Plan, nodes: before.nodes}, true, true, stats.Share{N: 7, All: 10}, `
 			The violation lost needs no fault.
 			No fault matters: the violation comes without any.
 			3 other faults do not matter: 2 × kill, 1 × pause.

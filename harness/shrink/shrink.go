@@ -18,9 +18,9 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/harness"
-	"github.com/capstan-dev/capstan/internal/chance"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/output"
+	"github.com/capstan-dev/capstan/internal/stats"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 )
@@ -157,7 +157,7 @@ func (p *planRunner) reproduceAnomaly(s *search) error {
 	case p.stop.Err() != nil:
 		return fmt.Errorf("%s before the same faults showed %s again", p.describeEnd(), p.want.Kind)
 	}
-	return errors.Join(fmt.Errorf("the same faults did not show %s again, in %s", p.want.Kind, number.Of(p.runs, "run")), p.doubt)
+	return errors.Join(fmt.Errorf("the same faults did not show %s again, in %s", p.want.Kind, humanize.Count(p.runs, "run")), p.doubt)
 }
 
 // planRunner runs plans, and decides whether they show the anomaly.
@@ -217,7 +217,7 @@ func (p *planRunner) describeEnd() string {
 // testPlan runs a plan until it is certain whether the plan shows the anomaly. If several runs in a
 // row have no verdict, the result is noAnswer.
 func (p *planRunner) testPlan(smaller plan.Plan) (last witness, found state) {
-	test := chance.Test{Low: p.expectedRate / 3, High: p.expectedRate, Sure: Sure}
+	test := stats.SPRT{Low: p.expectedRate / 3, High: p.expectedRate, Sure: Sure}
 	for silent := 0; silent < maxFailures && !p.isOver(); {
 		at, answer, err := p.runOnce(smaller)
 		if err != nil {
@@ -304,7 +304,7 @@ func (p *planRunner) runOnce(smaller plan.Plan) (known witness, found state, err
 	if run.History == nil {
 		p.probes.Remove(name)
 		if p.failures++; p.failures >= maxFailures && !(e != nil && e.Cause == harness.BadPlan) {
-			p.err = fmt.Errorf("%s in a row were not possible: %w", number.Of(p.failures, "run"), err)
+			p.err = fmt.Errorf("%s in a row were not possible: %w", humanize.Count(p.failures, "run"), err)
 		}
 		return known, noAnswer, err
 	}
@@ -330,19 +330,19 @@ func (p *planRunner) runOnce(smaller plan.Plan) (known witness, found state, err
 	return known, isBad, nil
 }
 
-func (p *planRunner) reportPlan(smaller plan.Plan, found state, runs chance.Share) {
+func (p *planRunner) reportPlan(smaller plan.Plan, found state, runs stats.Share) {
 	what := p.describePlan(found)
 	if !p.exact && found != noAnswer {
-		what += fmt.Sprintf(" (%d of %s)", runs.N, number.Of(runs.All, "run"))
+		what += fmt.Sprintf(" (%d of %s)", runs.N, humanize.Count(runs.All, "run"))
 	}
-	p.Say(fmt.Sprintf("%s, %v, %s, %s, %g operations/s: %s", number.Of(len(smaller.Faults), "fault"), smaller.TimeLimit,
-		number.Of(smaller.Nodes, "node"), number.Of(smaller.Concurrency, "client"), smaller.Rate, what))
+	p.Say(fmt.Sprintf("%s, %v, %s, %s, %g operations/s: %s", humanize.Count(len(smaller.Faults), "fault"), smaller.TimeLimit,
+		humanize.Count(smaller.Nodes, "node"), humanize.Count(smaller.Concurrency, "client"), smaller.Rate, what))
 }
 
 // measureRate measures how often a plan shows the anomaly. In the simulator, a plan with the same
 // seed always has the same result, so measureRate uses other seeds.
-func (p *planRunner) measureRate(smallest plan.Plan) chance.Share {
-	var s chance.Share
+func (p *planRunner) measureRate(smallest plan.Plan) stats.Share {
+	var s stats.Share
 	for i := range replays {
 		if p.exact {
 			smallest.Seed += uint64(i) + 1

@@ -19,7 +19,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 	"github.com/capstan-dev/capstan/reports/overview"
@@ -251,7 +251,7 @@ func formatAge(t time.Time) string {
 	d := time.Since(t)
 	switch {
 	case d < 2*time.Minute:
-		return words.PreciseTime(d, 0) + " ago"
+		return humanize.PreciseTime(d, 0) + " ago"
 	case d < 2*time.Hour:
 		return fmt.Sprintf("%.0f min ago", d.Minutes())
 	}

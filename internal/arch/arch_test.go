@@ -24,11 +24,11 @@ const module = "github.com/capstan-dev/capstan"
 // import only packages from lower rows, and the packages of the folders that
 // contain it.
 var layers = [][]string{
-	{"history", "internal/chance", "internal/clientpod", "internal/jsonvalue", "internal/memory", "internal/number", "internal/output", "internal/suggest", "internal/task", "internal/testneeds", "internal/words", "reports/internal/junit"},
+	{"history", "internal/stats", "internal/clientpod", "internal/jsonvalue", "internal/memory", "internal/output", "internal/suggest", "internal/task", "internal/testneeds", "internal/humanize", "reports/internal/junit"},
 	{"internal/search", "internal/failedcas"},
 	{"linearize/internal"},
 	{"linearize"},
-	{"checker/phase", "checker/operations", "checker/isolation", "checker/internal/versions", "internal/attribution", "internal/settled", "internal/testbrowser"},
+	{"checker/phase", "checker/operations", "checker/isolation", "checker/internal/versions", "internal/attribution", "internal/finalread", "internal/testbrowser"},
 	{"checker/internal/ranks", "checker/internal/place"},
 	{"checker/internal/linear/spec"},
 	{"checker/internal/txn/txnlog", "checker/internal/txn/graph"},

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // lag is how long before a fault a write may still be on its way to the replicas
@@ -65,9 +65,9 @@ const maxNamed = 3
 func (s Suspects) String() string {
 	var named []string
 	for _, w := range s.Faults[:min(len(s.Faults), maxNamed)] {
-		text := w.Fault + " was in force from " + words.Time(w.Start)
+		text := w.Fault + " was in force from " + humanize.Time(w.Start)
 		if w.Stopped {
-			text += " to " + words.Time(w.Stop)
+			text += " to " + humanize.Time(w.Stop)
 		}
 		named = append(named, text)
 	}
@@ -81,9 +81,9 @@ func (s Suspects) String() string {
 	case s.Between:
 		return "Between these operations, fault " + text + "."
 	case s.Early:
-		return fmt.Sprintf("Fault %s; its injection began at %s.", text, words.Time(s.Faults[0].Begin))
+		return fmt.Sprintf("Fault %s; its injection began at %s.", text, humanize.Time(s.Faults[0].Begin))
 	case s.Lead > 0:
-		return fmt.Sprintf("Fault %s; it began %s after the first of these operations.", text, words.Time(s.Lead))
+		return fmt.Sprintf("Fault %s; it began %s after the first of these operations.", text, humanize.Time(s.Lead))
 	}
 	return "Fault " + text + "."
 }

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/number"
 )
 
 // Rule is what the user says about all failed calls. Without one, each call speaks for itself.
@@ -115,5 +115,5 @@ func (r Rule) Notes(h *history.History) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("ignored %s of a failed cas, like %.60s in event %d; want [old, new, found] if the cas found another value",
-		number.Of(unread, "answer"), first.Value, first.Index)}
+		humanize.Count(unread, "answer"), first.Value, first.Index)}
 }

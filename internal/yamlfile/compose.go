@@ -11,7 +11,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // CheckCompose applies the limits to Compose files, and to those that they include or
@@ -53,7 +53,7 @@ func (c *composeCheck) file(path string, outer []string) error {
 			return nil
 		}
 		if at, err := c.budget.Spend(&doc); err != nil {
-			return fmt.Errorf("%s:%d:%d: %w", words.Name(path), at.Line, at.Column, err)
+			return fmt.Errorf("%s:%d:%d: %w", humanize.Name(path), at.Line, at.Column, err)
 		}
 		for _, other := range c.namedIn(&doc, filepath.Dir(path)) {
 			if err := c.file(other, append(outer, path)); err != nil {

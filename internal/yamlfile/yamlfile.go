@@ -9,8 +9,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"github.com/capstan-dev/capstan/internal/number"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 const (
@@ -32,7 +31,7 @@ func Read(path string) ([]byte, error) {
 		return nil, err
 	}
 	if err := CheckSize(text); err != nil {
-		return nil, fmt.Errorf("%s: %w", words.Name(path), err)
+		return nil, fmt.Errorf("%s: %w", humanize.Name(path), err)
 	}
 	return text, nil
 }
@@ -56,7 +55,7 @@ func (b *Budget) Spend(n *yaml.Node) (at *yaml.Node, err error) {
 	b.values, b.text = b.values+1, b.text+len(n.Value)
 	switch {
 	case b.values > maxValues:
-		return n, fmt.Errorf("the file is too large: want at most %s values, including those that aliases repeat", number.Text(maxValues))
+		return n, fmt.Errorf("the file is too large: want at most %s values, including those that aliases repeat", humanize.Number(maxValues))
 	case b.text > maxText:
 		return n, fmt.Errorf("the file is too large: want at most %d MiB of text, including what aliases repeat", maxText>>20)
 	case n.Kind == yaml.AliasNode && b.open[n.Alias]:

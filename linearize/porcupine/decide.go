@@ -9,7 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/capstan-dev/capstan/internal/search"
-	"github.com/capstan-dev/capstan/linearize/internal/judge"
+	"github.com/capstan-dev/capstan/linearize/internal/verdict"
 )
 
 func splitOperations(model Model, history []Operation) [][]Operation {
@@ -52,15 +52,15 @@ func pairEvents(events []Event) []Operation {
 	return ops
 }
 
-func decide(ctx context.Context, model Model, parts [][]Operation, hints Hints, settings judge.Settings) (CheckResult, LinearizationInfo, error) {
+func decide(ctx context.Context, model Model, parts [][]Operation, hints Hints, settings verdict.Settings) (CheckResult, LinearizationInfo, error) {
 	if model.Step == nil && model.StepContext == nil {
 		return Unknown, LinearizationInfo{}, errors.New("model must define Step or StepContext")
 	}
 	if len(parts) == 1 && len(parts[0]) == 0 {
-		return Ok, newInfo(parts, make([]judge.Verdict, 1)), nil
+		return Ok, newInfo(parts, make([]verdict.Verdict, 1)), nil
 	}
-	part := func(ctx context.Context, i int) judge.Part[any] { return newPart(ctx, model, parts[i], hints) }
-	verdicts, illegal, err := judge.Parts(ctx, len(parts), part, settings)
+	part := func(ctx context.Context, i int) verdict.Part[any] { return newPart(ctx, model, parts[i], hints) }
+	verdicts, illegal, err := verdict.Parts(ctx, len(parts), part, settings)
 	var info LinearizationInfo
 	if settings.Partials {
 		info = newInfo(parts, verdicts)
@@ -74,8 +74,8 @@ func decide(ctx context.Context, model Model, parts [][]Operation, hints Hints, 
 	return Ok, info, nil
 }
 
-func newPart(ctx context.Context, model Model, ops []Operation, hints Hints) judge.Part[any] {
-	var p judge.Part[any]
+func newPart(ctx context.Context, model Model, ops []Operation, hints Hints) verdict.Part[any] {
+	var p verdict.Part[any]
 	p.Ops = make([]search.Op, len(ops))
 	for i, o := range ops {
 		// Porcupine finds no place for an operation that returns before its call.
@@ -157,7 +157,7 @@ func (known *plainTypes) has(v any) bool {
 			return k.plain
 		}
 	}
-	*known = append(*known, plainType{t, t == nil || judge.IsPlain(t)})
+	*known = append(*known, plainType{t, t == nil || verdict.IsPlain(t)})
 	return known.has(v)
 }
 

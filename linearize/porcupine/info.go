@@ -10,7 +10,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/capstan-dev/capstan/linearize/internal/judge"
+	"github.com/capstan-dev/capstan/linearize/internal/verdict"
 )
 
 // LinearizationInfo is what a check found out, for [Visualize].
@@ -21,7 +21,7 @@ type LinearizationInfo struct {
 	annotations    []Annotation
 }
 
-func newInfo(parts [][]Operation, verdicts []judge.Verdict) LinearizationInfo {
+func newInfo(parts [][]Operation, verdicts []verdict.Verdict) LinearizationInfo {
 	var info LinearizationInfo
 	for p, v := range verdicts {
 		var partials [][]int

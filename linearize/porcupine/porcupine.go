@@ -20,7 +20,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/capstan-dev/capstan/linearize"
-	"github.com/capstan-dev/capstan/linearize/internal/judge"
+	"github.com/capstan-dev/capstan/linearize/internal/verdict"
 )
 
 // These are the types of porcupine, which documents them.
@@ -90,12 +90,12 @@ type Hints struct {
 // and finds a witness in it. The error says why the result is Unknown: the context
 // ended, the memory ran out, the model panicked, or the history is malformed.
 func Check(ctx context.Context, model Model, history []Operation, hints Hints, options ...linearize.Option) (CheckResult, LinearizationInfo, error) {
-	settings := judge.Settings{Partials: true, Effort: judge.Effort}
+	settings := verdict.Settings{Partials: true, Effort: verdict.Effort}
 	for _, set := range options {
 		set(&settings)
 	}
 	result, info := Unknown, LinearizationInfo{}
-	err := judge.Catch(func() (err error) {
+	err := verdict.Catch(func() (err error) {
 		parts := splitOperations(model, history)
 		for _, ops := range parts {
 			for _, o := range ops {
@@ -123,7 +123,7 @@ func withTimeout(timeout time.Duration) (context.Context, context.CancelFunc) {
 func checkVerbosely(model Model, parts [][]Operation, timeout time.Duration) (CheckResult, LinearizationInfo) {
 	ctx, cancel := withTimeout(timeout)
 	defer cancel()
-	result, info, err := decide(ctx, model, parts, Hints{}, judge.Settings{Every: true, Partials: true})
+	result, info, err := decide(ctx, model, parts, Hints{}, verdict.Settings{Every: true, Partials: true})
 	raise(err)
 	return result, info
 }
@@ -134,7 +134,7 @@ func checkPromptly(model Model, parts [][]Operation, timeout time.Duration) Chec
 	defer cancel()
 	var result CheckResult
 	var err error
-	run := func() { result, _, err = decide(ctx, model, parts, Hints{}, judge.Settings{}) }
+	run := func() { result, _, err = decide(ctx, model, parts, Hints{}, verdict.Settings{}) }
 	if timeout <= 0 {
 		run()
 	} else {

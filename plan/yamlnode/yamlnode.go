@@ -16,8 +16,8 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/suggest"
-	"github.com/capstan-dev/capstan/internal/words"
 	"github.com/capstan-dev/capstan/internal/yamlfile"
 )
 
@@ -32,12 +32,12 @@ type Error struct {
 
 // Error returns FILE:LINE:COL: FIELD: MESSAGE.
 func (e *Error) Error() string {
-	s := words.Name(e.File) + ": "
+	s := humanize.Name(e.File) + ": "
 	if e.Line > 0 {
-		s = fmt.Sprintf("%s:%d:%d: ", words.Name(e.File), e.Line, e.Col)
+		s = fmt.Sprintf("%s:%d:%d: ", humanize.Name(e.File), e.Line, e.Col)
 	}
 	if e.Field != "" {
-		s += words.Name(e.Field) + ": "
+		s += humanize.Name(e.Field) + ": "
 	}
 	return s + e.Msg
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capstan-dev/capstan/internal/chance"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
+	"github.com/capstan-dev/capstan/internal/stats"
 	"github.com/capstan-dev/capstan/reports"
 )
 
@@ -63,10 +63,10 @@ func Compare(now, before *Cell) []Change {
 	case v.All == 0 || old.All == 0:
 	case v.Of() > old.Of():
 		kind := map[bool]ChangeKind{true: Appeared, false: More}[old.N == 0]
-		add(kind, v.Exceeds(old), "in %d of %s, before in %d of %d", v.N, number.Of(v.All, "run"), old.N, old.All)
+		add(kind, v.Exceeds(old), "in %d of %s, before in %d of %d", v.N, humanize.Count(v.All, "run"), old.N, old.All)
 	case old.Of() > v.Of():
 		kind := map[bool]ChangeKind{true: Vanished, false: Less}[v.N == 0]
-		add(kind, old.Exceeds(v), "in %d of %s, before in %d of %d", v.N, number.Of(v.All, "run"), old.N, old.All)
+		add(kind, old.Exceeds(v), "in %d of %s, before in %d of %d", v.N, humanize.Count(v.All, "run"), old.N, old.All)
 	}
 	if c := findSlowdown(now, before); c != nil {
 		changes = append(changes, *c)
@@ -161,7 +161,7 @@ func chanceProbability(a, b []float64, limit float64) float64 {
 // an empty text. Simulated runs of the same plan with the same seeds do not
 // depend on chance.
 func describeChance(now, before *Cell, p float64) string {
-	if p <= chance.Rare || repeatable(now, before) {
+	if p <= stats.Rare || repeatable(now, before) {
 		return ""
 	}
 	return fmt.Sprintf("may be luck: chance alone does this in %.0f %% of cases", 100*p)

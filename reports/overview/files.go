@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/checker"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/output"
-	"github.com/capstan-dev/capstan/internal/words"
 	"github.com/capstan-dev/capstan/reports"
 	"github.com/capstan-dev/capstan/reports/internal/junit"
 )
@@ -233,7 +233,7 @@ func columnsOf(c *Cell) []column {
 	}
 }
 
-func seconds(d time.Duration) string { return words.PreciseTime(d, 1) }
+func seconds(d time.Duration) string { return humanize.PreciseTime(d, 1) }
 
 // formatSides writes the share of answered calls of each side.
 func formatSides(all []Side) string {

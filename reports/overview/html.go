@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/reports"
 )
 
@@ -56,7 +56,7 @@ const maxFolded = 6
 // the page shows a table.
 func (o *Overview) HTML(w io.Writer) error {
 	t, err := template.New("overview").Funcs(template.FuncMap{
-		"class": classOf, "glyph": symbolOf, "clean": reports.Clean, "number": number.Text, "count": number.Of, "view": o.view,
+		"class": classOf, "glyph": symbolOf, "clean": reports.Clean, "number": humanize.Number, "count": humanize.Count, "view": o.view,
 		"short": o.name, "brief": func(reason string) string { return shorten(reports.Clean(reason)+".", 2*maxReason) },
 		"breakable": breakable,
 		"first":     func(all []*Cell) []*Cell { return all[:min(len(all), maxFolded)] },
@@ -154,7 +154,7 @@ func (o *Overview) view(c *Cell) view {
 		v.Data = append(v.Data, fmt.Sprintf("%s of reads stale, by up to %s", reports.Percent(s.Of()), reports.Duration(c.Age)))
 	}
 	if s := c.Lost; s != nil && s.N > 0 {
-		v.Data = append(v.Data, fmt.Sprintf("%s of %s writes lost", number.Text(s.N), number.Text(s.All)))
+		v.Data = append(v.Data, fmt.Sprintf("%s of %s writes lost", humanize.Number(s.N), humanize.Number(s.All)))
 	}
 	return v
 }
@@ -216,7 +216,7 @@ func formatLatency(l *Latency) string {
 func milliseconds(d time.Duration) string {
 	ms := float64(d) / float64(time.Millisecond)
 	if ms >= 10 {
-		return number.Text(int(ms + 0.5))
+		return humanize.Number(int(ms + 0.5))
 	}
 	return fmt.Sprintf("%.1f", ms)
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // Overview is a set of finished runs, which can be compared with an earlier
@@ -128,7 +128,7 @@ func (o *Overview) Coverage() string {
 	if n == 0 {
 		return "No case can be compared, because no earlier run has the same plan. Only the seeds may differ."
 	}
-	return fmt.Sprintf("%d of %s can be compared, %d are new.", n, number.Of(len(o.Cells), "case"), len(o.Cells)-n)
+	return fmt.Sprintf("%d of %s can be compared, %d are new.", n, humanize.Count(len(o.Cells), "case"), len(o.Cells)-n)
 }
 
 // Count returns the number of cells with an outcome.

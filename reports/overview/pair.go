@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/reports"
 )
 
@@ -44,7 +44,7 @@ func facts(r Run) []fact {
 		stale = fmt.Sprintf("%s, by up to %s", reports.Percent(r.Stale.Of()), reports.Duration(r.Age))
 	}
 	if r.Lost != nil {
-		lost = number.Text(r.Lost.N) + " of " + number.Text(r.Lost.All)
+		lost = humanize.Number(r.Lost.N) + " of " + humanize.Number(r.Lost.All)
 	}
 	latency := func(calm, faulty *Latency) string {
 		return strings.TrimSuffix(formatLatency(calm)+" → "+formatLatency(faulty), " → ")

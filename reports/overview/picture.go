@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/reports"
 )
 
@@ -73,7 +73,7 @@ func (o *Overview) picture() *picture {
 	})
 	p := &picture{Height: 44}
 	if n := len(all); n > mostLines {
-		p.More = fmt.Sprintf("Showing %d of %s, the most consistent first.", mostLines, number.Of(n, "line"))
+		p.More = fmt.Sprintf("Showing %d of %s, the most consistent first.", mostLines, humanize.Count(n, "line"))
 		all = all[:mostLines]
 	}
 	x, ticks := scale(all)

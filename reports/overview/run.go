@@ -13,7 +13,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/availability"
 	"github.com/capstan-dev/capstan/checker/phase"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/chance"
+	"github.com/capstan-dev/capstan/internal/stats"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 )
@@ -121,7 +121,7 @@ type Figures struct {
 
 // Share describes a part of a whole, like 3 of 10. In this example, N is 3 and
 // All is 10.
-type Share = chance.Share
+type Share = stats.Share
 
 // Side contains the share of calls that one side answered during faults. Usual
 // is the share that the same nodes answered before the first fault. If this

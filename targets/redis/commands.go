@@ -13,8 +13,8 @@ import (
 
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/deploy"
+	"github.com/capstan-dev/capstan/targets/internal/rollback"
 	"github.com/capstan-dev/capstan/targets/internal/singleconn"
-	"github.com/capstan-dev/capstan/targets/internal/undone"
 )
 
 // The type Commands executes commands that a user has written, on any server
@@ -83,7 +83,7 @@ func (c *Commands) Do(ctx context.Context, words []string) (values []string, don
 	})
 	if err != nil {
 		said := redis.Error("")
-		if errors.As(err, &said) && !undone.Redis(words[0], string(said)) {
+		if errors.As(err, &said) && !rollback.Redis(words[0], string(said)) {
 			return nil, false, fmt.Errorf("%s: %w", words[0], err)
 		}
 		return nil, false, classifyError(fmt.Errorf("%s: %w", words[0], err))

@@ -8,9 +8,8 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
-	"github.com/capstan-dev/capstan/internal/settled"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/finalread"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 const (
@@ -26,7 +25,7 @@ type audit struct {
 	ledger
 	h       *history.History
 	opening *balancesRead
-	end     settled.End
+	end     finalread.End
 	// finals are the final reads. The last one began last.
 	finals []*balancesRead
 	waited bool // the test has given the system time before them
@@ -69,24 +68,24 @@ func auditTransfers(ctx context.Context, h *history.History, transfers []history
 
 // findReads finds the opening read and the final reads.
 func (a *audit) findReads(transfers []history.Pair, reads []balancesRead) {
-	first, quiet := settled.Moment{At: history.Forever}, settled.Healed(a.h)
+	first, quiet := finalread.Moment{At: history.Forever}, finalread.Healed(a.h)
 	for _, p := range transfers {
-		if begun := settled.MomentOf(p.Invoke); p.Outcome() != history.Fail && begun.Before(first) {
+		if begun := finalread.MomentOf(p.Invoke); p.Outcome() != history.Fail && begun.Before(first) {
 			first = begun
 		}
 		if p.Outcome() == history.OK {
-			quiet = settled.Later(quiet, settled.MomentOf(p.Complete))
+			quiet = finalread.Later(quiet, finalread.MomentOf(p.Complete))
 		}
 	}
-	var all []settled.Read
+	var all []finalread.Read
 	for i, r := range reads {
-		if settled.MomentOf(r.Complete).Before(first) && (a.opening == nil || r.Complete.Index < transfers[0].Invoke.Index) {
+		if finalread.MomentOf(r.Complete).Before(first) && (a.opening == nil || r.Complete.Index < transfers[0].Invoke.Index) {
 			a.opening = &reads[i]
 		}
-		all = append(all, settled.Read{Node: r.Invoke.Node, Process: r.Process(), Begun: settled.MomentOf(r.Invoke)})
+		all = append(all, finalread.Read{Node: r.Invoke.Node, Process: r.Process(), Begun: finalread.MomentOf(r.Invoke)})
 	}
-	quiet = settled.Later(quiet, settled.MomentOf(transfers[0].Invoke))
-	a.end = settled.EndOf(all, quiet, history.Readable(a.h))
+	quiet = finalread.Later(quiet, finalread.MomentOf(transfers[0].Invoke))
+	a.end = finalread.EndOf(all, quiet, history.Readable(a.h))
 	replicas := a.end.ReplicasOf(a.h, all, quiet)
 	a.waited = len(replicas.Waited) > 0
 	for _, i := range slices.Sorted(slices.Values(slices.Concat(replicas.Waited, replicas.Hasty))) {
@@ -163,10 +162,10 @@ func (a *audit) doubt(ctx context.Context, read *balancesRead, changes []int64, 
 	case otherFits:
 		return "another final read has the right balances, so this replica may only be late", nil
 	case len(a.end.Unread) > 0:
-		return words.Name(a.end.Unread[0]) + " was not read at the end, and may have the right balances", nil
+		return humanize.Name(a.end.Unread[0]) + " was not read at the end, and may have the right balances", nil
 	case a.waited:
 		return "", nil
-	case settled.FaultRemains(a.h):
+	case finalread.FaultRemains(a.h):
 		return "a fault was still in force, so the read may only be stale", nil
 	}
 	// Snapshot isolation and serializability allow a snapshot that lacks what others have just committed.
@@ -187,7 +186,7 @@ func (a *audit) doubt(ctx context.Context, read *balancesRead, changes []int64, 
 }
 
 func (a *audit) describeUnknown() string {
-	return number.Of(len(a.unknown), "transfer") + " of unknown outcome"
+	return humanize.Count(len(a.unknown), "transfer") + " of unknown outcome"
 }
 
 // describeChanges shows an account whose balance is wrong.

@@ -11,9 +11,8 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/number"
-	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // Options describe the bank.
@@ -113,7 +112,7 @@ func (b bank) Check(ctx context.Context, h *history.History) (checker.Result, er
 
 func (b bank) result(found *checker.Finds, d figures, audited finding) (checker.Result, error) {
 	d.Found = found.Counts
-	reason := fmt.Sprintf("no violation found in %s: each sums up to %d", number.Of(d.Reads, "read"), d.Total)
+	reason := fmt.Sprintf("no violation found in %s: each sums up to %d", humanize.Count(d.Reads, "read"), d.Total)
 	if audited.confirmed != "" {
 		reason += ", and " + audited.confirmed
 	}
@@ -149,13 +148,13 @@ func (b bank) parseRead(p history.Pair) (balancesRead, error) {
 	all, err := accountsOf(p.Complete)
 	for _, account := range slices.Sorted(maps.Keys(all)) {
 		if jsonvalue.IsNull(all[account]) {
-			r.nils = append(r.nils, words.Name(account))
+			r.nils = append(r.nils, humanize.Name(account))
 			continue
 		}
 		balance, whole := new(big.Int).SetString(string(all[account]), 10)
 		if !whole {
 			return r, &history.MalformedError{Event: *p.Complete, Msg: fmt.Sprintf("value: account %s has the balance %.40s, want a whole number",
-				words.Name(account), all[account])}
+				humanize.Name(account), all[account])}
 		}
 		if r.unknown == "" && b.o.Accounts != nil && !slices.Contains(b.o.Accounts, account) {
 			r.unknown = account
@@ -215,7 +214,7 @@ func (b bank) judgeRead(found *checker.Finds, r *balancesRead, total *big.Int, e
 	switch {
 	case r.unknown != "":
 		found.Add("unexpected-key", func() string {
-			return fmt.Sprintf("%s has account %s, which does not exist", who(), words.Name(r.unknown))
+			return fmt.Sprintf("%s has account %s, which does not exist", who(), humanize.Name(r.unknown))
 		}, r.Invoke, r.Complete)
 	case len(r.nils) > 0:
 		found.Add("nil-balance", func() string {
@@ -235,7 +234,7 @@ func (b bank) judgeRead(found *checker.Finds, r *balancesRead, total *big.Int, e
 	case r.debtor != "" && !b.o.NegativeBalances:
 		found.Add("negative-value", func() string {
 			all, _ := accountsOf(r.Complete)
-			return fmt.Sprintf("%s has %s in account %s", who(), all[r.debtor], words.Name(r.debtor))
+			return fmt.Sprintf("%s has %s in account %s", who(), all[r.debtor], humanize.Name(r.debtor))
 		}, r.Invoke, r.Complete)
 	}
 }
@@ -246,7 +245,7 @@ func formatBalances(e *history.Event) string {
 	all, _ := accountsOf(e) // it was already decoded without an error
 	var parts []string
 	for _, account := range slices.Sorted(maps.Keys(all)) {
-		parts = append(parts, fmt.Sprintf("%s in account %s", all[account], words.Name(account)))
+		parts = append(parts, fmt.Sprintf("%s in account %s", all[account], humanize.Name(account)))
 	}
 	if len(parts) > most {
 		parts = append(parts[:most], "…")

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // maxMoney keeps all sums far from the limits of 64 bits.
@@ -35,7 +35,7 @@ func (l *ledger) numberOf(account string) int {
 	n, known := l.numbers[account]
 	if !known {
 		n = len(l.accounts)
-		l.numbers[account], l.accounts = n, append(l.accounts, words.Name(account))
+		l.numbers[account], l.accounts = n, append(l.accounts, humanize.Name(account))
 	}
 	return n
 }

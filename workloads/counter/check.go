@@ -12,9 +12,8 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
-	"github.com/capstan-dev/capstan/internal/settled"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/finalread"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // Options change what the checker requires.
@@ -81,8 +80,8 @@ type check struct {
 	reads []call
 	adds  []call // adds that did not fail
 	acked runningSum
-	ends  reachableSums  // the possible values of a final read
-	quiet settled.Moment // final reads are invoked after this moment
+	ends  reachableSums    // the possible values of a final read
+	quiet finalread.Moment // final reads are invoked after this moment
 	res   checker.Result
 	d     figures
 }
@@ -131,7 +130,7 @@ func (c counter) Check(ctx context.Context, h *history.History) (checker.Result,
 		k.checkRead(r, possible[i], final[i])
 		if last := sessions[r.Process]; last != nil && r.Out < last.Out && !k.o.Eventual && !k.o.Decrements {
 			k.addAnomaly("nonmonotonic", fmt.Sprintf("%s read %d at %s, after it had read %d at %s: a counter that is only added to went back",
-				words.Process(r.Process, r.Node), r.Out, words.Time(r.End), last.Out, words.Time(last.End)), last, r)
+				humanize.Process(r.Process, r.Node), r.Out, humanize.Time(r.End), last.Out, humanize.Time(last.End)), last, r)
 		}
 		sessions[r.Process] = r
 	}
@@ -186,7 +185,7 @@ func (k *check) loadHistory(h *history.History) error {
 	if !fitsInt64(k.adds) {
 		return errors.New("the adds sum up to 2^62 or more, which is beyond what is counted here")
 	}
-	k.quiet = settled.Healed(h)
+	k.quiet = finalread.Healed(h)
 	k.sumAdds()
 	return nil
 }
@@ -210,7 +209,7 @@ func (k *check) sumAdds() {
 			continue
 		}
 		k.d.SumOK += a.In
-		k.quiet = settled.Later(k.quiet, settled.Moment{At: a.End, Index: a.Complete})
+		k.quiet = finalread.Later(k.quiet, finalread.Moment{At: a.End, Index: a.Complete})
 	}
 	k.ends = reachableSums{{k.d.SumOK, k.d.SumOK}}
 	for _, a := range k.adds {
@@ -230,11 +229,11 @@ func (k *check) sumAdds() {
 // findFinals says for each read whether it is final. Adds of unknown outcome need not have
 // begun before it, because a final read may lack them anyway.
 func (k *check) findFinals(h *history.History) []bool {
-	reads, final := make([]settled.Read, len(k.reads)), make([]bool, len(k.reads))
+	reads, final := make([]finalread.Read, len(k.reads)), make([]bool, len(k.reads))
 	for i, r := range k.reads {
-		reads[i] = settled.Read{Node: r.Node, Process: r.Process, Begun: settled.Moment{At: r.Start, Index: r.Invoke}}
+		reads[i] = finalread.Read{Node: r.Node, Process: r.Process, Begun: finalread.Moment{At: r.Start, Index: r.Invoke}}
 	}
-	end := settled.EndOf(reads, k.quiet, nil)
+	end := finalread.EndOf(reads, k.quiet, nil)
 	if r := end.ReplicasOf(h, reads, k.quiet); len(r.Waited) > 0 {
 		end.Finals = slices.Concat(r.Waited, r.Hasty)
 	}
@@ -280,17 +279,17 @@ func (k *check) checkRead(r *call, possible span, final bool) {
 	switch {
 	case r.Out > possible.high || r.Out < possible.low:
 		k.addAnomaly("phantom", fmt.Sprintf("read of %s returned %d at %s, but only %v could have been added by then",
-			words.Process(r.Process, r.Node), r.Out, words.Time(r.End), possible), r)
+			humanize.Process(r.Process, r.Node), r.Out, humanize.Time(r.End), possible), r)
 	case final && !k.ends.contains(r.Out):
 		kind := "phantom"
 		if r.Out < k.ends[0].low {
 			kind = "lost"
 		}
 		k.addAnomaly(kind, fmt.Sprintf("final read of %s returned %d at %s, but what was acknowledged adds up to %d%s: it is %d off",
-			words.Process(r.Process, r.Node), r.Out, words.Time(r.End), k.d.SumOK, k.describeUnknownAdds(), k.ends.distanceTo(r.Out)), r)
+			humanize.Process(r.Process, r.Node), r.Out, humanize.Time(r.End), k.d.SumOK, k.describeUnknownAdds(), k.ends.distanceTo(r.Out)), r)
 	case r.Out < low:
 		k.addAnomaly("stale", fmt.Sprintf("read of %s returned %d at %s, but %d had been acknowledged when it began at %s",
-			words.Process(r.Process, r.Node), r.Out, words.Time(r.End), low, words.Time(r.Start)), r)
+			humanize.Process(r.Process, r.Node), r.Out, humanize.Time(r.End), low, humanize.Time(r.Start)), r)
 	}
 }
 
@@ -326,6 +325,6 @@ func (k *check) decideVerdict() {
 	case k.d.FinalReads == 0:
 		k.res.Verdict, k.res.Reason = checker.Unknown, "no read was invoked after the last add had completed and the last fault was healed, so losses cannot be determined"
 	default:
-		k.res.Reason = fmt.Sprintf("no violation found in %s and %s: the final value is %d, and what was acknowledged adds up to %d%s", number.Of(k.d.Adds, "add"), number.Of(k.d.Reads, "read"), *k.d.Final, k.d.SumOK, k.describeUnknownAdds())
+		k.res.Reason = fmt.Sprintf("no violation found in %s and %s: the final value is %d, and what was acknowledged adds up to %d%s", humanize.Count(k.d.Adds, "add"), humanize.Count(k.d.Reads, "read"), *k.d.Final, k.d.SumOK, k.describeUnknownAdds())
 	}
 }

@@ -6,9 +6,8 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/number"
-	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // NewChecker returns the checker named "unique-ids". If two acknowledged calls
@@ -42,7 +41,7 @@ func (ids) Check(ctx context.Context, h *history.History) (checker.Result, error
 			return checker.Result{}, ctx.Err()
 		}
 		if p.F() != "generate" {
-			return checker.Result{}, fmt.Errorf("%s does %s, but unique-ids knows generate only", words.Process(p.Process(), ""), p.F())
+			return checker.Result{}, fmt.Errorf("%s does %s, but unique-ids knows generate only", humanize.Process(p.Process(), ""), p.F())
 		}
 		d.Attempted++
 		if p.Outcome() != history.OK {
@@ -67,5 +66,5 @@ func (ids) Check(ctx context.Context, h *history.History) (checker.Result, error
 	if d.Acknowledged == 0 {
 		return checker.Result{Verdict: checker.Unknown, Reason: "no identifier was generated"}, nil
 	}
-	return found.Result(fmt.Sprintf("no violation found in %s", number.Of(d.Acknowledged, "identifier")), d)
+	return found.Result(fmt.Sprintf("no violation found in %s", humanize.Count(d.Acknowledged, "identifier")), d)
 }

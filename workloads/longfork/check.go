@@ -10,8 +10,8 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/number"
 )
 
 // NewChecker returns the checker named "long-fork". Each transaction either
@@ -79,7 +79,7 @@ func (fork) Check(ctx context.Context, h *history.History) (checker.Result, erro
 		c.checkGroup(c.groups[g])
 	}
 	c.d.Groups, c.d.Found = len(c.groups), c.found.Counts
-	res, err := c.found.Result(fmt.Sprintf("no violation found in %s and %s of %s", number.Of(c.d.Writes, "write"), number.Of(c.d.Reads, "read"), number.Of(c.d.Groups, "group")), c.d)
+	res, err := c.found.Result(fmt.Sprintf("no violation found in %s and %s of %s", humanize.Count(c.d.Writes, "write"), humanize.Count(c.d.Reads, "read"), humanize.Count(c.d.Groups, "group")), c.d)
 	if res.Verdict == checker.Valid && (c.d.Reads == 0 || c.d.Writes == 0) {
 		res.Verdict, res.Reason = checker.Unknown, "nothing was written, or no read succeeded"
 	}

@@ -11,10 +11,9 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/finalread"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/number"
-	"github.com/capstan-dev/capstan/internal/settled"
-	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // Options change what the checker requires.
@@ -69,7 +68,7 @@ const maxAnomalies = 5
 
 type call = history.Call[json.RawMessage, json.RawMessage]
 
-type moment = settled.Moment
+type moment = finalread.Moment
 
 func begunAt(x *call) moment { return moment{At: x.Start, Index: x.Invoke} }
 func endedAt(x *call) moment { return moment{At: x.End, Index: x.Complete} }
@@ -124,8 +123,8 @@ type check struct {
 	names    *jsonvalue.Names
 	visits   int
 	quiet    moment // final reads are invoked after this moment
-	end      settled.End
-	replicas settled.Replicas
+	end      finalread.End
+	replicas finalread.Replicas
 	stale    []time.Duration
 	onlyRead int    // number of lost elements that a read returned, but whose add was not acknowledged
 	possible string // describes an element that may be lost
@@ -171,7 +170,7 @@ func (c *check) loadHistory(h *history.History) error {
 	if err != nil {
 		return err
 	}
-	c.quiet = settled.Healed(h)
+	c.quiet = finalread.Healed(h)
 	marked := map[int]bool{} // by index
 	for i := range h.Events {
 		if h.Events[i].Final {
@@ -194,7 +193,7 @@ func (c *check) loadHistory(h *history.History) error {
 				c.reads = append(c.reads, *x)
 			}
 		default:
-			return fmt.Errorf("event %d is a %s, but a set knows add and read only", x.Invoke, words.Name(x.F))
+			return fmt.Errorf("event %d is a %s, but a set knows add and read only", x.Invoke, humanize.Name(x.F))
 		}
 	}
 	c.d.Reads = len(c.reads)
@@ -217,7 +216,7 @@ func (c *check) addElement(x *call) {
 		e.begun = begun
 	}
 	if x.Outcome == history.Info {
-		c.quiet = settled.Later(c.quiet, begun)
+		c.quiet = finalread.Later(c.quiet, begun)
 		if e.add == nil || e.add.Outcome == history.Fail {
 			e.add = x
 		}
@@ -225,7 +224,7 @@ func (c *check) addElement(x *call) {
 	}
 	done := endedAt(x)
 	c.d.Acknowledged++
-	c.quiet = settled.Later(c.quiet, done)
+	c.quiet = finalread.Later(c.quiet, done)
 	if e.unknown || done.Before(e.known) {
 		e.add, e.known, e.unknown = x, done, false
 	}
@@ -270,11 +269,11 @@ func (c *check) scanForward() error {
 				return
 			}
 			if again {
-				c.addAnomaly("duplicated", fmt.Sprintf("element %s is more than once in the read of %s at %s", e.text, describeProcess(r), words.Time(r.End)), r)
+				c.addAnomaly("duplicated", fmt.Sprintf("element %s is more than once in the read of %s at %s", e.text, describeProcess(r), humanize.Time(r.End)), r)
 				return
 			}
 			if why := e.phantom(end); why != "" && !e.ever {
-				c.addAnomaly("phantom", fmt.Sprintf("element %s is in the read of %s at %s, but %s", e.text, describeProcess(r), words.Time(r.End), why), e.add, r)
+				c.addAnomaly("phantom", fmt.Sprintf("element %s is in the read of %s at %s, but %s", e.text, describeProcess(r), humanize.Time(r.End), why), e.add, r)
 			}
 			e.ever = true
 			if e.seen.Before(end) {
@@ -296,20 +295,20 @@ func (e *element) phantom(read moment) string {
 	case e.add == nil:
 		return "nobody ever added it"
 	case e.add.Outcome == history.Fail:
-		return fmt.Sprintf("its add by %s failed at %s, so it certainly did not happen", describeProcess(e.add), words.Time(e.add.End))
+		return fmt.Sprintf("its add by %s failed at %s, so it certainly did not happen", describeProcess(e.add), humanize.Time(e.add.End))
 	case read.Before(e.begun):
-		return fmt.Sprintf("its add by %s began only at %s", describeProcess(e.add), words.Time(e.begun.At))
+		return fmt.Sprintf("its add by %s began only at %s", describeProcess(e.add), humanize.Time(e.begun.At))
 	}
 	return ""
 }
 
 // readFinals examines the last read through each node.
 func (c *check) readFinals(h *history.History) {
-	reads := make([]settled.Read, len(c.reads))
+	reads := make([]finalread.Read, len(c.reads))
 	for i := range c.reads {
-		reads[i] = settled.Read{Node: c.reads[i].Node, Process: c.reads[i].Process, Begun: begunAt(&c.reads[i])}
+		reads[i] = finalread.Read{Node: c.reads[i].Node, Process: c.reads[i].Process, Begun: begunAt(&c.reads[i])}
 	}
-	c.end = settled.EndOf(reads, c.quiet, history.Readable(h))
+	c.end = finalread.EndOf(reads, c.quiet, history.Readable(h))
 	c.replicas = c.end.ReplicasOf(h, reads, c.quiet)
 	for _, i := range c.end.Finals {
 		c.eachElement(&c.reads[i], func(e *element, again bool) {
@@ -396,12 +395,12 @@ func (c *check) judgeMissing(e *element, r *call, begin moment) {
 	}
 	again := e.ever && begin.Before(e.seen)
 	switch fate := c.end.FateOf(int(e.held), again); {
-	case e.behind != nil && (fate == settled.Stale || e.certain && fate == settled.PossiblyLost):
+	case e.behind != nil && (fate == finalread.Stale || e.certain && fate == finalread.PossiblyLost):
 		c.stale = append(c.stale, r.Start-e.known.At)
 		c.judgeDiverged(e)
-	case fate == settled.Stale || fate == settled.Kept:
+	case fate == finalread.Stale || fate == finalread.Kept:
 		c.stale = append(c.stale, r.Start-e.known.At)
-		text := fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s, and was there ", e.text, e.explainKnown(), describeProcess(r), words.Time(r.Start))
+		text := fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s, and was there ", e.text, e.explainKnown(), describeProcess(r), humanize.Time(r.Start))
 		if again {
 			text += "again later"
 		} else {
@@ -412,21 +411,21 @@ func (c *check) judgeMissing(e *element, r *call, begin moment) {
 		} else {
 			c.d.Found["stale"]++
 		}
-	case fate == settled.PossiblyLost && !c.o.Linearizable:
+	case fate == finalread.PossiblyLost && !c.o.Linearizable:
 		if c.d.Found["possibly-lost"]++; c.possible == "" {
 			c.possible = fmt.Sprintf("element %s, %s, is in no final read, but %s was not read then",
-				e.text, e.explainKnown(), words.Name(c.end.Unread[0]))
+				e.text, e.explainKnown(), humanize.Name(c.end.Unread[0]))
 			if e.before != nil {
-				c.possible += fmt.Sprintf("; it was in the last read of %s, which returned at %s", describeProcess(e.before), words.Time(e.before.End))
+				c.possible += fmt.Sprintf("; it was in the last read of %s, which returned at %s", describeProcess(e.before), humanize.Time(e.before.End))
 			}
 		}
-	case fate == settled.Lost:
+	case fate == finalread.Lost:
 		if e.add.Outcome != history.OK {
 			c.onlyRead++
 		}
-		c.addAnomaly("lost", fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s, and from all later ones", e.text, e.explainKnown(), describeProcess(r), words.Time(r.Start)), e.add, r)
+		c.addAnomaly("lost", fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s, and from all later ones", e.text, e.explainKnown(), describeProcess(r), humanize.Time(r.Start)), e.add, r)
 	case c.o.Linearizable:
-		c.addAnomaly("stale", fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s", e.text, e.explainKnown(), describeProcess(r), words.Time(r.Start)), e.add, r)
+		c.addAnomaly("stale", fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s", e.text, e.explainKnown(), describeProcess(r), humanize.Time(r.Start)), e.add, r)
 	}
 }
 
@@ -472,9 +471,9 @@ func (c *check) describeStaleNodes() string {
 // acknowledged, or a read returned it.
 func (e *element) explainKnown() string {
 	if e.by != nil {
-		return fmt.Sprintf("which %s had read at %s", describeProcess(e.by), words.Time(e.known.At))
+		return fmt.Sprintf("which %s had read at %s", describeProcess(e.by), humanize.Time(e.known.At))
 	}
-	return fmt.Sprintf("acknowledged to %s at %s", describeProcess(e.add), words.Time(e.known.At))
+	return fmt.Sprintf("acknowledged to %s at %s", describeProcess(e.add), humanize.Time(e.known.At))
 }
 
 func (c *check) addAnomaly(kind, text string, calls ...*call) {
@@ -499,7 +498,7 @@ func (c *check) addAnomaly(kind, text string, calls ...*call) {
 func (c *check) decideVerdict() {
 	last := moment{At: -1}
 	for i := range c.reads {
-		last = settled.Later(last, begunAt(&c.reads[i]))
+		last = finalread.Later(last, begunAt(&c.reads[i]))
 	}
 	for i := range c.elements {
 		if e := &c.elements[i]; e.add != nil && e.add.Outcome == history.OK && !e.ever && last.Before(endedAt(e.add)) {
@@ -528,12 +527,12 @@ func (c *check) decideVerdict() {
 		c.res.Reason = fmt.Sprintf("the replicas differ at the end, but may only be late: %s; in the final reads, %s",
 			c.late, c.describeStaleNodes())
 	default:
-		c.res.Reason = fmt.Sprintf("no element lost of %s acknowledged, in %s, %d of them final", number.Text(c.d.Acknowledged), number.Of(c.d.Reads, "read"), c.d.FinalReads)
+		c.res.Reason = fmt.Sprintf("no element lost of %s acknowledged, in %s, %d of them final", humanize.Number(c.d.Acknowledged), humanize.Count(c.d.Reads, "read"), c.d.FinalReads)
 		if n := c.d.Found["stale"]; n > 0 {
-			c.res.Reason += fmt.Sprintf("; stale: reads lacked %s up to %s after the add was known", number.Of(n, "element"), words.Time(c.d.Stale.Max))
+			c.res.Reason += fmt.Sprintf("; stale: reads lacked %s up to %s after the add was known", humanize.Count(n, "element"), humanize.Time(c.d.Stale.Max))
 		}
 		if c.d.Repeated > 0 {
-			c.res.Reason += fmt.Sprintf("; reads had %s, as they may", number.Of(c.d.Repeated, "duplicate"))
+			c.res.Reason += fmt.Sprintf("; reads had %s, as they may", humanize.Count(c.d.Repeated, "duplicate"))
 		}
 	}
 }
@@ -544,13 +543,13 @@ func (c *check) countText() string {
 	var parts []string
 	for _, kind := range []string{"lost", "phantom", "duplicated", "diverged", "stale"} {
 		if n := c.d.Found[kind]; slices.ContainsFunc(c.res.Anomalies, func(a checker.Anomaly) bool { return a.Kind == kind }) {
-			parts = append(parts, number.Of(n, kind+" element"))
+			parts = append(parts, humanize.Count(n, kind+" element"))
 			if kind == "lost" && c.onlyRead > 0 {
-				parts[0] += fmt.Sprintf(" (%s acknowledged, %s only read)", number.Text(n-c.onlyRead), number.Text(c.onlyRead))
+				parts[0] += fmt.Sprintf(" (%s acknowledged, %s only read)", humanize.Number(n-c.onlyRead), humanize.Number(c.onlyRead))
 			}
 		}
 	}
 	return strings.Join(parts, ", ")
 }
 
-func describeProcess(x *call) string { return words.Process(x.Process, x.Node) }
+func describeProcess(x *call) string { return humanize.Process(x.Process, x.Node) }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // findDiverged finds the elements that the final read of a replica lacks, although they were
@@ -77,13 +77,13 @@ func (c *check) judgeDiverged(e *element) {
 
 func (e *element) explainDiverged() string {
 	r := e.behind
-	who := words.Name(r.Node)
+	who := humanize.Name(r.Node)
 	if r.Node == "" {
 		who = fmt.Sprintf("the node of process %d", r.Process)
 	}
-	final := fmt.Sprintf("it is missing from the final read of %s, which began at %s", describeProcess(r), words.Time(r.Start))
+	final := fmt.Sprintf("it is missing from the final read of %s, which began at %s", describeProcess(r), humanize.Time(r.Start))
 	if e.had != nil {
-		return fmt.Sprintf("%s no longer has element %s, which it returned at %s: %s", who, e.text, words.Time(e.had.End), final)
+		return fmt.Sprintf("%s no longer has element %s, which it returned at %s: %s", who, e.text, humanize.Time(e.had.End), final)
 	}
 	if replicaOf(e.add) == replicaOf(r) && e.add.Outcome == history.OK {
 		return fmt.Sprintf("%s never returned element %s, %s: %s", who, e.text, e.explainKnown(), final)

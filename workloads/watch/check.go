@@ -8,7 +8,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // NewChecker returns the checker named "watch". The operations are write v and
@@ -87,7 +87,7 @@ func (watch) Check(ctx context.Context, h *history.History) (checker.Result, err
 				err = c.addWrite(p)
 			}
 		case p.F() != "watch":
-			err = fmt.Errorf("%s does %s, want write or watch", words.Process(p.Process(), ""), p.F())
+			err = fmt.Errorf("%s does %s, want write or watch", humanize.Process(p.Process(), ""), p.F())
 		case p.Outcome() == history.OK && p.Invoke != nil:
 			watches = append(watches, p)
 		}

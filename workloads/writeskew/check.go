@@ -6,7 +6,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // NewChecker returns the checker named "write-skew". Each operation is an
@@ -79,7 +79,7 @@ func (skew) Check(ctx context.Context, h *history.History) (checker.Result, erro
 		}, o.Invoke, o.Complete, p.Invoke, p.Complete)
 	}
 	d.Keys, d.Raced, d.Found = len(last), len(raced), found.Counts
-	res, err := found.Result(fmt.Sprintf("no violation found on %s, on %d of which two inserts raced", number.Of(d.Keys, "key"), d.Raced), d)
+	res, err := found.Result(fmt.Sprintf("no violation found on %s, on %d of which two inserts raced", humanize.Count(d.Keys, "key"), d.Raced), d)
 	switch {
 	case res.Verdict != checker.Valid:
 	case d.Inserted == 0:

@@ -162,7 +162,7 @@ func newBatch() links.CanaryBatch {
 // Without a delay on the link, canaries usually arrive before the receivers are
 // asked. Delayed canaries are collected in the next round.
 func (w *Network) sendRound(ctx context.Context, f links.CanaryBatch, got *arrivals) error {
-	err := w.forEachStation(func(name string, s station) error {
+	err := w.forEachProber(func(name string, s prober) error {
 		f := f
 		f.Targets = w.canaryTargets(name)
 		return s.send(ctx, f)
@@ -176,13 +176,13 @@ func (w *Network) sendRound(ctx context.Context, f links.CanaryBatch, got *arriv
 // collectArrivals asks all receivers which canaries have arrived.
 func (w *Network) collectArrivals(ctx context.Context, f links.CanaryBatch, got *arrivals) error {
 	names := map[string]string{}
-	for pod := range w.clientStations() {
+	for pod := range w.clientProbers() {
 		names[clientsName(pod)] = clientsName(pod)
 	}
 	for _, m := range w.allMembers() {
 		names[senderName(m.Name)] = m.Name
 	}
-	return w.forEachStation(func(name string, s station) error {
+	return w.forEachProber(func(name string, s prober) error {
 		as, err := s.arrivals(ctx, f.Nonce)
 		for i := range as {
 			as[i].From = names[as[i].From]
@@ -198,7 +198,7 @@ func (w *Network) forgetCanaries(f links.CanaryBatch) {
 	defer cancel()
 	// Ignore errors: an agent that does not answer deletes the data later by
 	// itself, and other calls report that the agent has ended.
-	_ = w.forEachStation(func(_ string, s station) error { return s.forget(ctx, f.Nonce) })
+	_ = w.forEachProber(func(_ string, s prober) error { return s.forget(ctx, f.Nonce) })
 }
 
 // canaryTargets returns the addresses to which a node or the harness sends
@@ -215,7 +215,7 @@ func (w *Network) canaryTargets(from string) []netip.Addr {
 		}
 	}
 	if end, _ := splitName(from); end != cluster.Clients {
-		for _, s := range w.clientStations() {
+		for _, s := range w.clientProbers() {
 			addrs = append(addrs, s.addresses()...)
 		}
 	}
@@ -230,7 +230,7 @@ func (w *Network) links() []cluster.Link {
 		nodes = append(nodes, m.Name)
 	}
 	ls := cluster.Links(nodes)
-	if w.clientStations() == nil {
+	if w.clientProbers() == nil {
 		return ls
 	}
 	for _, n := range nodes {
@@ -256,7 +256,7 @@ func (w *Network) paths() []canaryPath {
 // podsOn returns how many paths a link has over IPv4.
 func (w *Network) podsOn(l cluster.Link) int {
 	if l.From == cluster.Clients || l.To == cluster.Clients {
-		return len(w.clientStations())
+		return len(w.clientProbers())
 	}
 	return 1
 }

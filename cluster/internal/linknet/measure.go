@@ -109,7 +109,7 @@ func (w *Network) sendBatch(ctx context.Context, f links.CanaryBatch, ls []clust
 			targets[l.From] = append(targets[l.From], w.clientAddress())
 		}
 	}
-	return w.forEachStation(func(name string, s station) error {
+	return w.forEachProber(func(name string, s prober) error {
 		if targets[name] == nil {
 			return nil
 		}
@@ -137,6 +137,6 @@ func (w *Network) Send(ctx context.Context, ls []cluster.Link, count int, over t
 
 // clientAddress returns the address of the harness on a node's network.
 func (w *Network) clientAddress() netip.Addr {
-	addrs := w.clientStations()[0].addresses()
+	addrs := w.clientProbers()[0].addresses()
 	return addrs[max(0, slices.IndexFunc(addrs, netip.Addr.Is4))]
 }

@@ -57,10 +57,10 @@ type Network struct {
 	// network that are no nodes.
 	FindBystanders func(ctx context.Context) (map[netip.Addr]string, error)
 	answers        sync.Map // for the address of each bystander, whether it answers echo requests
-	// The stations of the clients send and receive their canaries, one for each pod.
+	// The probers of the clients send and receive their canaries, one for each pod.
 	// There is none if the harness cannot send canaries. Then whyNoClients has the
 	// reason.
-	clients      atomic.Pointer[[]station]
+	clients      atomic.Pointer[[]prober]
 	whyNoClients error
 	// v6 is true if canaries also use IPv6. Rules always apply to both IP
 	// versions.

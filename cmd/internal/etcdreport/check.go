@@ -13,7 +13,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/number"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/linearize"
 	"github.com/capstan-dev/capstan/reports"
 )
@@ -81,7 +81,7 @@ func (j judge) Check(ctx context.Context, _ *history.History) (checker.Result, e
 	}
 	return checker.Result{
 		Verdict: checker.Valid,
-		Reason:  fmt.Sprintf("no violation found in %s and %s", number.Of(len(ops), "request"), number.Of(len(j.report.events), "watch event")),
+		Reason:  fmt.Sprintf("no violation found in %s and %s", humanize.Count(len(ops), "request"), humanize.Count(len(j.report.events), "watch event")),
 		Notes: []string{
 			"Reads without an answer and defragmentations were left out.",
 			"Watch events and reads at earlier revisions were compared with the other answers. The order and completeness of watches were not checked.",

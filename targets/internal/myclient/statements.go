@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/capstan-dev/capstan/targets"
-	"github.com/capstan-dev/capstan/targets/internal/undone"
+	"github.com/capstan-dev/capstan/targets/internal/rollback"
 )
 
 // The type Statements executes statements that a user has written, on any
@@ -52,7 +52,7 @@ func (s *Statements) Do(ctx context.Context, statement string) (column []string,
 			return err
 		}))
 	}
-	if undone.SQL(statement) {
+	if rollback.SQL(statement) {
 		err = Classify(err)
 	}
 	return column, changed, err

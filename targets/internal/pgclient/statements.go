@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/capstan-dev/capstan/targets"
-	"github.com/capstan-dev/capstan/targets/internal/undone"
+	"github.com/capstan-dev/capstan/targets/internal/rollback"
 )
 
 // The type Statements executes statements that a user has written, on any
@@ -78,7 +78,7 @@ func (s *Statements) Do(ctx context.Context, statement string) (column []string,
 		}
 		err = errors.Join(err, s.Close())
 	}
-	if err != nil && (undone.SQL(statement) || s.s.ParameterStatus("in_hot_standby") == "on") { // a standby writes nothing
+	if err != nil && (rollback.SQL(statement) || s.s.ParameterStatus("in_hot_standby") == "on") { // a standby writes nothing
 		err = Classify(err)
 	}
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/txn/txnlog"
 	"github.com/capstan-dev/capstan/checker/isolation"
 	"github.com/capstan-dev/capstan/checker/phase"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // doubtfulLast rotates a cycle so that its least obvious step comes last. The
@@ -50,7 +50,7 @@ func (t *Explainer) describeStep(s infer.Step) string {
 	a, b := t.txnName(s.From), t.txnName(s.To)
 	switch s.Class {
 	case graph.Process:
-		return fmt.Sprintf("%s ran %s and then %s", words.Process(int(t.log.Txns[s.From].Process), ""), a, b)
+		return fmt.Sprintf("%s ran %s and then %s", humanize.Process(int(t.log.Txns[s.From].Process), ""), a, b)
 	case graph.Realtime:
 		return t.describeRealtime(s)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/txn/infer"
 	"github.com/capstan-dev/capstan/checker/internal/txn/txnlog"
 	"github.com/capstan-dev/capstan/checker/phase"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // Explainer explains the anomalies of one log.
@@ -124,7 +124,7 @@ func (t *Explainer) txnName(i int32) string { return t.log.Name(i) }
 // 17 3".
 func (t *Explainer) Transaction(i int32) string {
 	x := &t.log.Txns[i]
-	facts := []string{words.Process(int(x.Process), t.nodeOf(x))}
+	facts := []string{humanize.Process(int(x.Process), t.nodeOf(x))}
 	if side := t.sideOf(x); side != "" {
 		facts = append(facts, side+" side")
 	}
@@ -168,7 +168,7 @@ func (t *Explainer) timeRange(x *txnlog.Txn) string {
 	return seconds(x.Start) + " to " + seconds(x.End)
 }
 
-func seconds(d time.Duration) string { return words.PreciseTime(d, 6) }
+func seconds(d time.Duration) string { return humanize.PreciseTime(d, 6) }
 
 // describeFaults lists the faults that were active during one of the
 // transactions.

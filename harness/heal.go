@@ -24,10 +24,10 @@ const (
 	letGo        = 5 * time.Second  // for tasks to notice that their time is over
 )
 
-// restTime returns how long a run may take after its load. A whole run takes at
+// healBudget returns how long a run may take after its load. A whole run takes at
 // most twice its time limit, and half a minute. A system that starts slowly gets
 // more time, because it may have to start again.
-func (c Config) restTime(load time.Duration) time.Duration {
+func (c Config) healBudget(load time.Duration) time.Duration {
 	return c.Plan.Quiesce + shortestRest + max(min(2*c.Plan.TimeLimit-load, longestWait), 2*c.Boot)
 }
 

@@ -1,6 +1,6 @@
-// Package settled defines the end of a history: which reads are final, and what they prove
+// Package finalread defines the end of a history: which reads are final, and what they prove
 // about a write. The verdicts about sets and counters, and the counts of lost writes, use it.
-package settled
+package finalread
 
 import (
 	"cmp"

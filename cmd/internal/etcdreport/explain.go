@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // mostShown limits the answers of a witness, and the keys of an answer.
@@ -42,11 +42,11 @@ func (s source) text() string {
 	if o == nil {
 		return "an event of this watch"
 	}
-	text := fmt.Sprintf("%s, called at %s", o.Input.text(), words.PreciseTime(time.Duration(*o.Call), 6))
+	text := fmt.Sprintf("%s, called at %s", o.Input.text(), humanize.PreciseTime(time.Duration(*o.Call), 6))
 	if !o.answered() {
 		return text + ", got no answer"
 	}
-	text += fmt.Sprintf(", returned at %s: %s", words.PreciseTime(time.Duration(*o.Return), 6), answerOf(o).text(&o.Input))
+	text += fmt.Sprintf(", returned at %s: %s", humanize.PreciseTime(time.Duration(*o.Return), 6), answerOf(o).text(&o.Input))
 	if o.Output.Revision > 0 {
 		text += fmt.Sprintf(", at revision %d", o.Output.Revision)
 	}

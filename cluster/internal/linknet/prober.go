@@ -15,8 +15,8 @@ import (
 	"github.com/capstan-dev/capstan/internal/task"
 )
 
-// station sends and receives the canaries of a node or of the clients.
-type station interface {
+// prober sends and receives the canaries of a node or of the clients.
+type prober interface {
 	send(context.Context, links.CanaryBatch) error
 	arrivals(ctx context.Context, nonce string) ([]links.Arrival, error)
 	forget(ctx context.Context, nonce string) error
@@ -38,37 +38,37 @@ func (m *Member) forget(ctx context.Context, nonce string) error {
 
 func (m *Member) addresses() []netip.Addr { return []netip.Addr{m.IP} }
 
-// localStation is a station in this process.
-type localStation struct {
+// localProber is a prober in this process.
+type localProber struct {
 	*links.Station
 	port  int
 	addrs []netip.Addr
 }
 
-func (s localStation) send(ctx context.Context, f links.CanaryBatch) error {
+func (s localProber) send(ctx context.Context, f links.CanaryBatch) error {
 	s.Send(f, s.port, ctx.Done())
 	return ctx.Err()
 }
 
-func (s localStation) arrivals(_ context.Context, nonce string) ([]links.Arrival, error) {
+func (s localProber) arrivals(_ context.Context, nonce string) ([]links.Arrival, error) {
 	return s.Arrivals(nonce), nil
 }
 
-func (s localStation) forget(_ context.Context, nonce string) error {
+func (s localProber) forget(_ context.Context, nonce string) error {
 	s.Forget(nonce)
 	return nil
 }
 
-func (s localStation) addresses() []netip.Addr { return s.addrs }
+func (s localProber) addresses() []netip.Addr { return s.addrs }
 
-func (w *Network) clientStations() []station {
+func (w *Network) clientProbers() []prober {
 	if all := w.clients.Load(); all != nil {
 		return *all
 	}
 	return nil
 }
 
-// clientsName returns the name in the canaries from a station of the clients.
+// clientsName returns the name in the canaries from a prober of the clients.
 func clientsName(pod int) string {
 	if pod == 0 {
 		return cluster.Clients
@@ -76,17 +76,17 @@ func clientsName(pod int) string {
 	return fmt.Sprintf("%s#%d", cluster.Clients, pod)
 }
 
-// splitName returns the end of a link that a station stands for.
-func splitName(station string) (end string, pod int) {
-	end, number, _ := strings.Cut(station, "#")
+// splitName returns the end of a link that a prober stands for.
+func splitName(prober string) (end string, pod int) {
+	end, number, _ := strings.Cut(prober, "#")
 	pod, _ = strconv.Atoi(number)
 	return end, pod
 }
 
-// forEachStation runs f for all nodes and for the clients, in parallel.
-func (w *Network) forEachStation(f func(name string, s station) error) error {
+// forEachProber runs f for all nodes and for the clients, in parallel.
+func (w *Network) forEachProber(f func(name string, s prober) error) error {
 	all := []func() error{func() error { return w.forEachMember(func(m *Member) error { return f(m.Name, m) }) }}
-	for pod, s := range w.clientStations() {
+	for pod, s := range w.clientProbers() {
 		all = append(all, func() error { return f(clientsName(pod), s) })
 	}
 	return task.All(all...)
@@ -114,7 +114,7 @@ func (w *Network) ListenForClients(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("the network of the nodes is not on this machine, or the engine runs without root: %w", err)
 	}
-	w.clients.Store(&[]station{localStation{s, CanaryPort, s.Addrs()}})
+	w.clients.Store(&[]prober{localProber{s, CanaryPort, s.Addrs()}})
 	if missing, err := w.awaitCanaries(ctx, clientsTime); err != nil {
 		s.Close()
 		w.clients.Store(nil)
@@ -132,7 +132,7 @@ func (w *Network) AddClients(ctx context.Context, pod int, a *agent.Pipe, ip net
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	all, gateways := slices.Clone(w.clientStations()), slices.Clone(w.Gateways)
+	all, gateways := slices.Clone(w.clientProbers()), slices.Clone(w.Gateways)
 	if pod == len(all) {
 		all, gateways = append(all, nil), append(gateways, ip)
 	}
@@ -156,7 +156,7 @@ func (w *Network) AddLocalClients(ip netip.Addr) (err error) {
 		var s *links.Station
 		if s, err = links.NewStation(cluster.Clients, netip.AddrPortFrom(ip, uint16(w.port))); err == nil {
 			w.Gateways = []netip.Addr{ip}
-			w.clients.Store(&[]station{localStation{s, w.port, w.Gateways}})
+			w.clients.Store(&[]prober{localProber{s, w.port, w.Gateways}})
 			w.clocks.reset()
 			break
 		}
@@ -166,8 +166,8 @@ func (w *Network) AddLocalClients(ip netip.Addr) (err error) {
 
 // Close closes the sockets that this process uses for canaries.
 func (w *Network) Close() {
-	for _, s := range w.clientStations() {
-		if local, ok := s.(localStation); ok {
+	for _, s := range w.clientProbers() {
+		if local, ok := s.(localProber); ok {
 			local.Close()
 		}
 	}

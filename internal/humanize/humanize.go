@@ -1,5 +1,5 @@
-// Package words writes names, processes and times in the same way for all witnesses and reports.
-package words
+// Package humanize writes names, numbers, processes and times in the same way for all witnesses and reports.
+package humanize
 
 import (
 	"fmt"

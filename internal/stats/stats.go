@@ -1,6 +1,6 @@
-// Package chance decides whether a difference between runs can be explained by
+// Package stats decides whether a difference between runs can be explained by
 // chance. The same plan can have different results, so a few runs prove little.
-package chance
+package stats
 
 import "math"
 
@@ -71,9 +71,9 @@ func (s Share) CleanRuns() int {
 	return 0
 }
 
-// Test decides whether a rate is high or low, with as few trials as possible
+// SPRT decides whether a rate is high or low, with as few trials as possible
 // (Wald's sequential probability ratio test).
-type Test struct {
+type SPRT struct {
 	// Low and High are the two possible rates. If the real rate is one of these
 	// two, Sure is the probability of the right answer.
 	Low, High, Sure float64
@@ -82,7 +82,7 @@ type Test struct {
 
 // Decided tells which rate fits the trials: `high` is true for High, and false
 // for Low. `decided` is false if there were too few trials.
-func (t Test) Decided() (high, decided bool) {
+func (t SPRT) Decided() (high, decided bool) {
 	hits, misses := float64(t.N), float64(t.All-t.N)
 	ratio := hits*math.Log(t.High/t.Low) + misses*math.Log((1-t.High)/(1-t.Low))
 	return ratio > 0, math.Abs(ratio) >= math.Log(t.Sure/(1-t.Sure))

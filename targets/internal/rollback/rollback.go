@@ -1,8 +1,8 @@
-// Package undone has the rule for what an error of a server proves about a
+// Package rollback has the rule for what an error of a server proves about a
 // statement that a user has written. The error proves that nothing happened only
 // if the server undoes the whole statement with it. A procedure may have
 // committed before it failed, and a script may have written.
-package undone
+package rollback
 
 import (
 	"regexp"

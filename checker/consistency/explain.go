@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 var placeholder = regexp.MustCompile(`\{\.?-?\d+\}`)
@@ -45,7 +45,7 @@ func (in *Input) renderWitness(t *trace, v violation) string {
 
 // opName returns a description like "process 4's read of 17".
 func (in *Input) opName(t *trace, i int32) string {
-	return words.Process(int(t.ops[i].Process), "") + "'s " + in.describeOp(t, i)
+	return humanize.Process(int(t.ops[i].Process), "") + "'s " + in.describeOp(t, i)
 }
 
 // describeOp returns a description like "read of 17".
@@ -79,12 +79,12 @@ func (in *Input) describeOp(t *trace, i int32) string {
 func (in *Input) whereAndWhen(t *trace, i int32) string {
 	o := &t.ops[i]
 	e := &in.h.Events[in.Calls[o.Note][0]]
-	at := words.Time(e.Time)
+	at := humanize.Time(e.Time)
 	if in.timeless {
 		at = fmt.Sprintf("event %d", e.Index)
 	}
 	if e.Node != "" {
-		at = words.Name(e.Node) + ", " + at
+		at = humanize.Name(e.Node) + ", " + at
 	}
 	if o.Crashed {
 		at += ", never answered"

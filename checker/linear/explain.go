@@ -12,8 +12,8 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 	"github.com/capstan-dev/capstan/checker/phase"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/jsonvalue"
-	"github.com/capstan-dev/capstan/internal/words"
 )
 
 // shownOp is an operation of a witness, in the form in which it is displayed.
@@ -55,7 +55,7 @@ func newDescriber(timeless bool, ops []shownOp) describer {
 }
 
 func (t describer) seconds(d time.Duration) string {
-	return words.PreciseTime(d, t.digits)
+	return humanize.PreciseTime(d, t.digits)
 }
 
 // describeCall returns text like "write 17".
@@ -82,7 +82,7 @@ func shortenValue(v string) string {
 // describeCaller returns text like "write 17 (process 3 on n1)".
 func describeCaller(o *shownOp) string {
 	e := o.pair.Invoke
-	return describeCall(o) + " (" + words.Process(e.Process, e.Node) + ")"
+	return describeCall(o) + " (" + humanize.Process(e.Process, e.Node) + ")"
 }
 
 // describeAnswer returns text like "dequeue (process 3 on n1) → 5".
@@ -282,7 +282,7 @@ func (t describer) describeFaults(windows []history.Window, p history.Pair) stri
 			fmt.Fprintf(&s, "; its injection began at %s", t.seconds(f.Begin))
 		}
 		if side := f.Sides[p.Invoke.Node]; side != "" {
-			fmt.Fprintf(&s, "; %s was on its %s side", words.Name(p.Invoke.Node), side)
+			fmt.Fprintf(&s, "; %s was on its %s side", humanize.Name(p.Invoke.Node), side)
 		}
 		s.WriteString(".")
 	}

@@ -1,9 +1,9 @@
-package undone_test
+package rollback_test
 
 import (
 	"testing"
 
-	"github.com/capstan-dev/capstan/targets/internal/undone"
+	"github.com/capstan-dev/capstan/targets/internal/rollback"
 )
 
 func TestSQL(t *testing.T) {
@@ -23,7 +23,7 @@ func TestSQL(t *testing.T) {
 		"EXECUTE put(1, 2)":                       false,
 		"CREATE TABLE a AS SELECT 1":              false,
 	} {
-		if got := undone.SQL(text); got != want {
+		if got := rollback.SQL(text); got != want {
 			t.Errorf("%s: %t, want %t", text, got, want)
 		}
 	}
@@ -43,7 +43,7 @@ func TestRedis(t *testing.T) {
 		{"EVAL", "MOVED 7 10.0.0.2:6379", true},
 		{"JSON.MSET", "WRONGTYPE wrong", false},
 	} {
-		if got := undone.Redis(tt.command, tt.answer); got != tt.want {
+		if got := rollback.Redis(tt.command, tt.answer); got != tt.want {
 			t.Errorf("%s: %s: %t, want %t", tt.command, tt.answer, got, tt.want)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/words"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // Finds collects the anomalies that a checker finds. Finds counts all anomalies
@@ -71,7 +71,7 @@ func (r Result) Totals() map[string]int {
 
 // DescribeProcess returns text that names the process of an event, and its node
 // if it has one.
-func DescribeProcess(e *history.Event) string { return words.Process(e.Process, e.Node) }
+func DescribeProcess(e *history.Event) string { return humanize.Process(e.Process, e.Node) }
 
 // FormatTime returns a time in seconds, like "2.000 s".
-func FormatTime(d time.Duration) string { return words.Time(d) }
+func FormatTime(d time.Duration) string { return humanize.Time(d) }

@@ -1,7 +1,7 @@
-// Package judge turns searches into verdicts. It runs the parts of a history
+// Package verdict turns searches into verdicts. It runs the parts of a history
 // side by side, watches time and memory, replays each linearization, and shrinks
 // the proof of a violation.
-package judge
+package verdict
 
 import (
 	"context"

@@ -1,13 +1,12 @@
-// Package number writes whole numbers for people.
-package number
+package humanize
 
 import (
 	"fmt"
 	"strings"
 )
 
-// Text returns a number with commas between its thousands, like 12,364.
-func Text(n int) string {
+// Number returns a number with commas between its thousands, like 12,364.
+func Number(n int) string {
 	s := fmt.Sprint(n)
 	first := 0 // index of the first digit
 	if n < 0 {
@@ -19,9 +18,9 @@ func Text(n int) string {
 	return s
 }
 
-// The function Of returns a number with the name of the things that it counts,
+// Count returns a number with the name of the things that it counts,
 // like "1 key" or "12,364 keys". thing is the name in the singular.
-func Of(n int, thing string) string {
+func Count(n int, thing string) string {
 	switch {
 	case n == 1:
 	case strings.HasSuffix(thing, "s"):
@@ -29,5 +28,5 @@ func Of(n int, thing string) string {
 	default:
 		thing += "s"
 	}
-	return Text(n) + " " + thing
+	return Number(n) + " " + thing
 }

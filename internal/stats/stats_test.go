@@ -1,4 +1,4 @@
-package chance
+package stats
 
 import (
 	"math"
@@ -56,7 +56,7 @@ func TestSequentialTestIsAsSureAsItSays(t *testing.T) {
 		const times = 10_000
 		wrong, trials := 0, 0
 		for range times {
-			test := Test{Low: 0.3, High: 0.9, Sure: 0.95}
+			test := SPRT{Low: 0.3, High: 0.9, Sure: 0.95}
 			for {
 				test.Add(rng.Float64() < rate)
 				if high, decided := test.Decided(); decided {
