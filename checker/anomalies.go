@@ -26,7 +26,8 @@ func (f *Finds) Add(kind string, text func() string, events ...*history.Event) {
 	if f.Counts == nil {
 		f.Counts = map[string]int{}
 	}
-	if f.Counts[kind]++; f.Counts[kind] > maxFinds {
+	f.Counts[kind]++
+	if f.Counts[kind] > maxFinds {
 		return
 	}
 	a := Anomaly{Kind: kind, Events: []int{}, Text: text()}
@@ -48,7 +49,8 @@ func (f *Finds) Result(reason string, data any) (Result, error) {
 		r.Verdict, r.Reason = Invalid, f.Anomalies[0].Text
 	}
 	var err error
-	if r.Data, err = json.Marshal(data); err != nil {
+	r.Data, err = json.Marshal(data)
+	if err != nil {
 		return r, fmt.Errorf("encode figures: %w", err)
 	}
 	return r, nil

@@ -107,8 +107,11 @@ func readAsDocumented(lines []fields, object string) ([]refCall, error) {
 	for i, e := range lines {
 		if e.get("time") != "null" && e.get("time") != "-1" {
 			times[i] = number(i, "time")
-		} else if untimed = true; i > 0 {
-			times[i] = times[i-1] // it may have happened at the same time as the event before
+		} else {
+			untimed = true
+			if i > 0 {
+				times[i] = times[i-1] // it may have happened at the same time as the event before
+			}
 		}
 	}
 	moment := func(at, _ int) int { return at }
@@ -153,13 +156,15 @@ func readAsDocumented(lines []fields, object string) ([]refCall, error) {
 			return nil, errRefused
 		}
 		var err error
-		if c.steps, err = listSteps(c.asked, e, kind == `"ok"`, object); err != nil {
+		c.steps, err = listSteps(c.asked, e, kind == `"ok"`, object)
+		if err != nil {
 			return nil, err
 		}
 	}
 	for _, n := range open {
 		var err error
-		if calls[n].steps, err = listSteps(calls[n].asked, nil, false, object); err != nil {
+		calls[n].steps, err = listSteps(calls[n].asked, nil, false, object)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -45,7 +45,8 @@ func (p perKey) Check(ctx context.Context, h *history.History) (Result, error) {
 		if r.Malformed != nil {
 			return Result{}, r.Malformed
 		}
-		if count[r.Verdict]++; count[r.Verdict] == 1 {
+		count[r.Verdict]++
+		if count[r.Verdict] == 1 {
 			first[r.Verdict] = fmt.Sprintf("key %s: %s", k.Key, r.Reason)
 		}
 		res.Verdict = max(res.Verdict, r.Verdict)

@@ -71,7 +71,8 @@ func parseCalls(t *testing.T, text string) *history.History {
 		begin, end, _ := strings.Cut(f[0], "-")
 		who, node, _ := strings.Cut(f[1], "@")
 		var err error
-		if e.Process, err = strconv.Atoi(who); err != nil {
+		e.Process, err = strconv.Atoi(who)
+		if err != nil {
 			t.Fatal(line, err)
 		}
 		e.Time, e.Node = seconds(begin), node

@@ -499,7 +499,8 @@ func (r *running) bootError(err error) error {
 // startCluster returns the cluster of an earlier run if this run can use it.
 // Otherwise startCluster starts a new cluster.
 func (r *running) startCluster(ctx context.Context) (sys targets.System, isNew bool, err error) {
-	if sys, err = r.Reuse.takeCluster(ctx, r.Experiment); err != nil {
+	sys, err = r.Reuse.takeCluster(ctx, r.Experiment)
+	if err != nil {
 		return nil, false, err
 	}
 	if sys != nil {

@@ -56,11 +56,13 @@ func (c Catalog) renewPromise(d plan.Dir, p plan.Plan, info *plan.Info) {
 		return // nothing is known about this system, so what was recorded counts
 	}
 	now := *info
-	if s.RecordPromise(&now); info.ClaimWithdrawn != "" {
+	s.RecordPromise(&now)
+	if info.ClaimWithdrawn != "" {
 		now.Claim, now.ClaimCondition, now.ClaimWithdrawn = "", "", info.ClaimWithdrawn
 	}
 	now.DefaultLevel = defaultLevels(s.Topology)
-	if info.Stronger, info.DefaultLevel = now.Stronger, now.DefaultLevel; now.Claim == info.Claim {
+	info.Stronger, info.DefaultLevel = now.Stronger, now.DefaultLevel
+	if now.Claim == info.Claim {
 		return
 	}
 	*info = now

@@ -256,7 +256,8 @@ func Record(ctx, stop context.Context, c Config) (out Outcome) {
 	defer nem.beginRest(ctx, c)()
 	others := &unplanned{n: nem}
 	defer func() { out.unplanned = others.close(ctx) }()
-	if nem.clients = c.pods; c.pods == nil {
+	nem.clients = c.pods
+	if c.pods == nil {
 		nem.clients = newLocalClients(c, loop)
 	} else {
 		defer c.pods.follow(loop, others.recordPause)()

@@ -52,7 +52,8 @@ func (c Catalog) Judge(ctx context.Context, dir string, o Limits) (reports.Run, 
 	r := reports.Run{Dir: plan.Dir(dir)}
 	r.Results = reports.Results{Version: reports.ResultsVersion, Verdict: checker.Unknown, Checks: []checker.Result{}}
 	var err error
-	if r.Plan, err = r.Dir.ReadPlan(); err != nil {
+	r.Plan, err = r.Dir.ReadPlan()
+	if err != nil {
 		r.Results.Reason = err.Error()
 		return r, err
 	}
@@ -64,7 +65,8 @@ func (c Catalog) Judge(ctx context.Context, dir string, o Limits) (reports.Run, 
 	}
 	var notes []string
 	ended := checker.Result{Name: "run"}
-	if r.Info, err = r.Dir.ReadInfo(); err != nil {
+	r.Info, err = r.Dir.ReadInfo()
+	if err != nil {
 		r.Info.ClaimUnknown = "the run ended before capstan recorded the promise"
 		ended.Shortfall = checker.Interrupted
 		notes = append(notes, whyNoEnd(r.Dir, err))
@@ -246,7 +248,8 @@ func Classify(ctx context.Context, res *reports.Results, h *history.History, o c
 	}
 	if r.Operations == 0 || o.Linearizable != "" {
 		var err error
-		if r, err = consistency.Classify(ctx, h, o); err != nil {
+		r, err = consistency.Classify(ctx, h, o)
+		if err != nil {
 			return
 		}
 	}

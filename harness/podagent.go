@@ -72,7 +72,8 @@ func (*podAgent) Heal() error { return nil }
 
 // Close implements agent.Part.
 func (a *podAgent) Close() error {
-	if a.driving.Wait(); a.clients != nil {
+	a.driving.Wait()
+	if a.clients != nil {
 		a.clients.loop.Close()
 	}
 	return os.RemoveAll(a.folder)
@@ -84,7 +85,8 @@ func (a *podAgent) setUp(ctx context.Context, s podSetup) (listening netip.AddrP
 		return listening, fmt.Errorf("the image of the agents has %s, and this is %s; `capstan images agent` builds the image of a capstan", own, s.Program)
 	}
 	a.setAddresses(s.Addresses)
-	if a.config, err = a.takeOver(ctx, s); err != nil {
+	a.config, err = a.takeOver(ctx, s)
+	if err != nil {
 		return listening, err
 	}
 	if err := a.tryConnection(ctx); err != nil {
@@ -103,7 +105,8 @@ func (a *podAgent) takeOver(ctx context.Context, s podSetup) (c Config, err erro
 	if !exists(inMemory) {
 		inMemory = os.TempDir()
 	}
-	if a.folder, err = os.MkdirTemp(inMemory, "capstan"); err != nil {
+	a.folder, err = os.MkdirTemp(inMemory, "capstan")
+	if err != nil {
 		return c, err
 	}
 	p, err := plan.Parse("plan.yaml", s.Plan, plan.Default())

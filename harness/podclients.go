@@ -104,7 +104,8 @@ func startPodClients(ctx context.Context, pods clientpod.Pods, setup podSetup, l
 		setup.Listen = all[i].Listen
 		return p.agents[i].Call(ctx, verbSetUp, setup, &listening[i])
 	})
-	if setup.Others = listening[1:]; err == nil {
+	setup.Others = listening[1:]
+	if err == nil {
 		err = p.agents[0].Call(ctx, verbSetUp, setup, nil)
 	}
 	if err != nil {
@@ -184,7 +185,8 @@ func (p *podClients) exchange(ctx context.Context) error {
 		return fmt.Errorf("decode its events: %w", err)
 	}
 	for _, e := range events {
-		if p.open[e.Process] = e; e.Kind != history.Invoke {
+		p.open[e.Process] = e
+		if e.Kind != history.Invoke {
 			delete(p.open, e.Process)
 		}
 		p.loop.record(e)

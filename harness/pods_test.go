@@ -141,7 +141,8 @@ func (c *podConn) do(ctx context.Context, f func(*podStore)) error {
 	s := c.system.store
 	s.mu.Lock()
 	dead := s.dead[c.node]
-	if s.callers[fmt.Sprint(c.system.number, " ", c.node)] = true; !dead {
+	s.callers[fmt.Sprint(c.system.number, " ", c.node)] = true
+	if !dead {
 		f(s)
 	}
 	s.mu.Unlock()
@@ -156,7 +157,8 @@ func (c *podConn) do(ctx context.Context, f func(*podStore)) error {
 
 func (c *podConn) Read(ctx context.Context, key int) (v int, ok bool, err error) {
 	err = c.do(ctx, func(s *podStore) {
-		if v = s.now[key]; s.stale && c.node == "n2" {
+		v = s.now[key]
+		if s.stale && c.node == "n2" {
 			v = s.before[key]
 		}
 	})
@@ -169,7 +171,8 @@ func (c *podConn) Write(ctx context.Context, key, v int) error {
 
 func (c *podConn) CAS(ctx context.Context, key, old, v int) (swap register.Swap, err error) {
 	err = c.do(ctx, func(s *podStore) {
-		if swap.Done = s.now[key] == old; swap.Done {
+		swap.Done = s.now[key] == old
+		if swap.Done {
 			s.before[key], s.now[key] = old, v
 		}
 	})

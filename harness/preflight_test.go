@@ -74,7 +74,8 @@ func TestFaultsDoNotWaitForTheirProgram(t *testing.T) {
 
 func TestClusterThatCannotBeReused(t *testing.T) {
 	var u Reuse
-	if u.keepCluster(t.Context(), Experiment{}, probed{}); u.hasCluster() {
+	u.keepCluster(t.Context(), Experiment{}, probed{})
+	if u.hasCluster() {
 		t.Error("the cluster was kept")
 	}
 }

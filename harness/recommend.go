@@ -38,7 +38,8 @@ func (s Experiment) strongerSetup(now string, versions map[string]string, faults
 			}
 		}
 	}
-	if try(s.Plan.Target, s.Topology, s.Plan.Level); best != nil || s.Topology.External {
+	try(s.Plan.Target, s.Topology, s.Plan.Level)
+	if best != nil || s.Topology.External {
 		return best
 	}
 	for _, t := range s.Target.Topologies() {

@@ -41,7 +41,8 @@ func TestReports(t *testing.T) {
 	for _, c := range strings.Split(strings.TrimSpace(string(content)), "\n\n\n") {
 		question, want, _ := strings.Cut(c+"\n", "----\n")
 		got := runPlan(t, question)
-		if want = strings.TrimSpace(want); want != got && !*update {
+		want = strings.TrimSpace(want)
+		if want != got && !*update {
 			t.Errorf("%s: (-want +got)\n%s", question, cmp.Diff(want, got))
 		}
 		out = append(out, question+"----\n"+got)

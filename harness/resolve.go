@@ -110,7 +110,8 @@ func (c Catalog) Resolve(p plan.Plan) (Experiment, error) {
 	var errs []error
 	var err error
 	p = currentNames(p)
-	if s.Target, s.Topology, err = c.findTopology(p.Target, !p.Endpoint.IsZero()); err != nil {
+	s.Target, s.Topology, err = c.findTopology(p.Target, !p.Endpoint.IsZero())
+	if err != nil {
 		errs = append(errs, p.LocateError("target", err))
 	} else {
 		if t, ok := s.Target.(targets.Secrets); ok {
@@ -127,7 +128,8 @@ func (c Catalog) Resolve(p plan.Plan) (Experiment, error) {
 	if p.Workload == "" {
 		p.Workload = c.defaultWorkload(s.Topology)
 	}
-	if s.Workload, err = Named("workload", p.Workload, c.Workloads(p, "")); err != nil {
+	s.Workload, err = Named("workload", p.Workload, c.Workloads(p, ""))
+	if err != nil {
 		errs = append(errs, p.LocateError("workload", err))
 	} else {
 		errs = append(errs, checkOperations(s.Workload, p, "require", p.Require), checkOperations(s.Workload, p, "stop", p.Stop))

@@ -80,7 +80,8 @@ func whole(ctx context.Context, c *cluster.Cluster) error {
 		}
 	}
 	counters, err := c.Net.Counters(ctx)
-	if errs = append(errs, err); len(counters) > 0 {
+	errs = append(errs, err)
+	if len(counters) > 0 {
 		errs = append(errs, fmt.Errorf("links have rules: %v", counters))
 	}
 	for _, n := range c.Nodes {

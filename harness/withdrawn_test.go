@@ -28,7 +28,8 @@ func TestWhatEndsAStatedPromise(t *testing.T) {
 	}
 	s := Experiment{Workload: set.New(set.Options{}), Schedule: nemesis.Schedule{step}, Topology: targets.Topology{External: true}}
 	var former plan.Info
-	if recordValidPromise(&former, s, withdrawing{}, nil); former.Claim != "sequential" {
+	recordValidPromise(&former, s, withdrawing{}, nil)
+	if former.Claim != "sequential" {
 		t.Errorf("a system with the method Claim promises %q", former.Claim)
 	}
 	s.Topology.Claims = func(targets.Spec) targets.Claims { return targets.Stated("linearizable", "its file") }

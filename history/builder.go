@@ -284,7 +284,8 @@ func (s *historyBuilder) applyKeys(h *History) error {
 		if key == 0 {
 			return unclearError(e, "key: missing, but other operations have it")
 		}
-		if *inv = (opened{}); e.Kind == Invoke {
+		*inv = (opened{})
+		if e.Kind == Invoke {
 			*inv = opened{key, e.Line}
 		}
 		if _, _, has := SplitPair(e.Value); !twice || !has {

@@ -66,7 +66,8 @@ func (d *decoder) setCallField(r *record, m *member) (done bool, err error) {
 			return true, nil
 		}
 		r.has |= fieldType
-		if r.Kind = OK; string(v) != `"ok"` {
+		r.Kind = OK
+		if string(v) != `"ok"` {
 			r.Kind, err = outcomeOf(plainText(v))
 		}
 		return true, err
@@ -230,7 +231,8 @@ func (r *record) finishCall(names *fieldNames) (name string, err error) {
 		c.end = moment{}
 	}
 	if c.end.text == nil && c.length.text != nil {
-		if name, err = c.start.differs("duration", c.length); err != nil {
+		name, err = c.start.differs("duration", c.length)
+		if err != nil {
 			return name, err
 		}
 		c.end = moment{c.start.ns + c.length.ns, c.length.text, c.start.clock, true}
@@ -238,7 +240,8 @@ func (r *record) finishCall(names *fieldNames) (name string, err error) {
 		if c.end.clock != c.start.clock {
 			return "end", fmt.Errorf("got %.40s, but the start is %.40s; want both as numbers, or both as dates of the same form", c.end.text, c.start.text)
 		}
-		if name, err = c.start.differs("end", c.end); err != nil {
+		name, err = c.start.differs("end", c.end)
+		if err != nil {
 			return name, err
 		}
 	}
@@ -363,7 +366,8 @@ func (s *historyBuilder) sortCalls(h *History) error {
 	var crashes []Event // the missing completions; Index is the position before which each belongs
 	for i := range h.Events {
 		e := &h.Events[i]
-		if e.Time -= first; e.Process == Nemesis {
+		e.Time -= first
+		if e.Process == Nemesis {
 			continue
 		}
 		at := open.of(e.Process)

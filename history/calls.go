@@ -40,7 +40,8 @@ func Calls[In, Out any](h *History) ([]Call[In, Out], error) {
 	keyed := Keyed(h)
 	calls := make([]Call[In, Out], len(pairs))
 	for i, p := range pairs {
-		if calls[i], err = decodeCall[In, Out](p, keyed); err != nil {
+		calls[i], err = decodeCall[In, Out](p, keyed)
+		if err != nil {
 			return nil, err
 		}
 	}

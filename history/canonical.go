@@ -65,11 +65,13 @@ func appendParts(b, v []byte, i int) (_ []byte, end int, err error) {
 		if v[i] == ',' || v[i] == ':' {
 			b, i = append(b, v[i]), i+1
 		}
-		if b, i, err = appendCanonical(b, v, i); err != nil {
+		b, i, err = appendCanonical(b, v, i)
+		if err != nil {
 			return b, i, err
 		}
 	}
-	if b = append(b, v[i]); v[i] == '}' {
+	b = append(b, v[i])
+	if v[i] == '}' {
 		err = sortObject(b[start:])
 	}
 	return b, i + 1, err
@@ -131,7 +133,8 @@ func endOf(v []byte, i int) int {
 			if depth == 0 {
 				return i
 			}
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return i + 1
 			}
 		case ',', ':':
@@ -178,7 +181,8 @@ func unescape(s []byte) ([]byte, error) {
 			if len(s) > i+6 && s[i+1] == '\\' && s[i+2] == 'u' {
 				second = decodeEscape(s[i+2:])
 			}
-			if r = utf16.DecodeRune(r, second); r == utf8.RuneError {
+			r = utf16.DecodeRune(r, second)
+			if r == utf8.RuneError {
 				return nil, errSurrogate
 			}
 			i += 6
@@ -205,7 +209,8 @@ const maxDigits = 400
 func appendNumber(b, t []byte) []byte {
 	if t[0] == '-' {
 		at := len(b)
-		if b = appendNumber(append(b, '-'), t[1:]); string(b[at:]) == "-0" {
+		b = appendNumber(append(b, '-'), t[1:])
+		if string(b[at:]) == "-0" {
 			b = append(b[:at], '0')
 		}
 		return b
@@ -213,7 +218,8 @@ func appendNumber(b, t []byte) []byte {
 	exp := 0
 	if at := bytes.IndexAny(t, "eE"); at >= 0 {
 		var err error
-		if exp, err = strconv.Atoi(string(t[at+1:])); err != nil || exp > 1<<40 || exp < -1<<40 {
+		exp, err = strconv.Atoi(string(t[at+1:]))
+		if err != nil || exp > 1<<40 || exp < -1<<40 {
 			return append(b, t...) // no real history contains such a large or small number
 		}
 		t = t[:at]

@@ -52,7 +52,8 @@ func (d *decoder) columnNamed(name []byte) *column {
 
 func (d *decoder) resolve(c *column) {
 	c.resolved = true
-	if c.ignored = d.ignore.has(c.name); c.ignored || d.first != nil || c.name == "capstan" {
+	c.ignored = d.ignore.has(c.name)
+	if c.ignored || d.first != nil || c.name == "capstan" {
 		return
 	}
 	c.field, c.harmless = d.names.find(c.name), Harmless(c.name)

@@ -53,7 +53,8 @@ func (d *decoder) internString(b []byte) string {
 		if d.strings == nil {
 			d.strings = map[string]string{}
 		}
-		if s = string(b); len(d.strings) < 1<<16 {
+		s = string(b)
+		if len(d.strings) < 1<<16 {
 			d.strings[s] = s
 		}
 	}
@@ -144,14 +145,16 @@ func (d *decoder) split(b []byte) (end int, ok bool) {
 			if end := skipBlanks(b, i); at > 0 && end < len(b) && b[end] == '}' {
 				return end + 1, true
 			}
-			if s = d.parseName(at, b[i:]); s == nil {
+			s = d.parseName(at, b[i:])
+			if s == nil {
 				return 0, false
 			}
 			if direct && d.heals {
 				return d.split(b)
 			}
 		}
-		if i += len(s.lead); direct {
+		i += len(s.lead)
+		if direct {
 			if size := d.setPlain(s.f, b[i:], '"'); size > 0 {
 				i += size
 				continue
@@ -163,7 +166,8 @@ func (d *decoder) split(b []byte) (end int, ok bool) {
 			continue
 		}
 		k := skipper{blanks: true}
-		if end, ok = k.value(b, i, 0); !ok {
+		end, ok = k.value(b, i, 0)
+		if !ok {
 			return 0, false
 		}
 		v := b[i:end]
@@ -191,7 +195,8 @@ func (d *decoder) setPlain(f field, b []byte, mark byte) (size int) {
 	switch r := &d.record; f &^ r.seen {
 	case fieldIndex, fieldTime, fieldProcess:
 		var n int64
-		switch n, size = leadingNatural(b); {
+		n, size = leadingNatural(b)
+		switch {
 		case n < 0 || size == len(b) || b[size] != ',' && b[size] != '}':
 			return 0
 		case f == fieldIndex:
@@ -205,7 +210,8 @@ func (d *decoder) setPlain(f field, b []byte, mark byte) (size int) {
 		}
 	case fieldType:
 		var word []byte
-		switch word, size = plainWord(b, mark); string(word) {
+		word, size = plainWord(b, mark)
+		switch string(word) {
 		case "invoke":
 			r.Kind = Invoke
 		case "ok":
@@ -215,13 +221,15 @@ func (d *decoder) setPlain(f field, b []byte, mark byte) (size int) {
 		}
 	case fieldF:
 		var word []byte
-		if word, size = plainWord(b, mark); size == 0 || len(d.rename) > 0 {
+		word, size = plainWord(b, mark)
+		if size == 0 || len(d.rename) > 0 {
 			return 0
 		}
 		r.F = d.internString(word)
 	case fieldNode:
 		var word []byte
-		if word, size = plainWord(b, '"'); size == 0 {
+		word, size = plainWord(b, '"')
+		if size == 0 {
 			return 0
 		}
 		r.Node = d.internString(word)
@@ -280,7 +288,8 @@ func (d *decoder) parseName(at int, b []byte) *slot {
 	if i == len(b) || b[i] != "{,"[min(at, 1)] {
 		return nil
 	}
-	if i = skipBlanks(b, i+1); i == len(b) || b[i] != '"' {
+	i = skipBlanks(b, i+1)
+	if i == len(b) || b[i] != '"' {
 		return nil
 	}
 	var k skipper
@@ -302,7 +311,8 @@ func (d *decoder) splitOdd(b []byte) *ParseError {
 		return jsonError(b, err)
 	}
 	d.begin()
-	if d.compact = appendCompact(d.compact, raw); d.compact[0] != '{' {
+	d.compact = appendCompact(d.compact, raw)
+	if d.compact[0] != '{' {
 		return &ParseError{Col: 1, Msg: fmt.Sprintf("got %.20s, want an object with type, process, f and value", d.compact)}
 	}
 	eachMember(d.compact, func(name string, v json.RawMessage) error {

@@ -27,7 +27,8 @@ func ReadEDN(r io.Reader, ignore ...string) (*History, error) {
 func ValueOfEDN(text string) (json.RawMessage, error) {
 	in := input{rest: []byte(text), line: 1, col: 1}
 	p := ednParser{in: in.rest}
-	if p.form(1); p.skipGap(1) {
+	p.form(1)
+	if p.skipGap(1) {
 		p.fail("want one value")
 	}
 	if p.err != nil {
@@ -71,7 +72,8 @@ func (s *historyBuilder) readEDN(from io.Reader, ignore ignoredFields) error {
 		case r.at > MaxLine:
 			return in.ended("")
 		}
-		if closing = next; r.at < len(r.in) && bytes.IndexByte(r.in[:r.at+1], '\n') == r.at {
+		closing = next
+		if r.at < len(r.in) && bytes.IndexByte(r.in[:r.at+1], '\n') == r.at {
 			in.skipLine(r.at + 1)
 		} else {
 			in.skip(r.at)
@@ -101,7 +103,8 @@ func (r *ednReader) readPart(closing byte) byte {
 	case c == '\'': // a quoted list
 		r.at++
 	case c == '#' && !r.beginsWith("#{"):
-		if r.token(); !r.skipGap(0) {
+		r.token()
+		if !r.skipGap(0) {
 			r.fail("the input ends after a tag")
 		}
 	case c == '^':
@@ -146,7 +149,8 @@ func (r *ednReader) readMember(c *column) {
 		return
 	}
 	usual := r.usualForm()
-	if r.unclear = nil; !usual {
+	r.unclear = nil
+	if !usual {
 		r.mapValue(1)
 	}
 	if r.unclear != nil && c.name != "error" && !Harmless(c.name) {
@@ -165,7 +169,8 @@ func (r *ednReader) readName(at int) *column {
 	if !r.hasMore('}', 1) {
 		return nil
 	}
-	if r.form(2); r.err != nil {
+	r.form(2)
+	if r.err != nil {
 		return nil
 	}
 	name, _ := r.d.decodeText(r.out[start:], "")

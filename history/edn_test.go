@@ -113,7 +113,8 @@ func TestRoundTripEDN(t *testing.T) {
 				want[i].Kind = history.Info
 			}
 			var err error
-			if want[i].Value, err = history.Canonical(want[i].Value); err != nil {
+			want[i].Value, err = history.Canonical(want[i].Value)
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

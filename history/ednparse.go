@@ -143,7 +143,8 @@ func (p *ednParser) usualForm() bool {
 	in, b, depth := p.in[p.at:], p.out, 0
 	for i := 0; i < len(in); {
 		c := in[i]
-		switch i++; {
+		i++
+		switch {
 		case c-'0' <= 9:
 			b = append(b, c)
 			for ; c != '0' && i < len(in) && in[i]-'0' <= 9; i++ {
@@ -159,7 +160,8 @@ func (p *ednParser) usualForm() bool {
 			if b[len(b)-1] == ',' {
 				b = b[:len(b)-1]
 			}
-			if b = append(b, ']'); c == '}' {
+			b = append(b, ']')
+			if c == '}' {
 				p.sortSet(b[open[depth].start:])
 			}
 		case depth < len(open) && (c == '[' || c == '(' || c == '#' && i < len(in) && in[i] == '{'):
@@ -187,7 +189,8 @@ func (p *ednParser) usualForm() bool {
 			if i == start || i == len(in) || c == '"' && in[i] != '"' || !ednDelimiters[in[i]] {
 				return false
 			}
-			if b = append(b, '"'); c == '"' {
+			b = append(b, '"')
+			if c == '"' {
 				i++
 			}
 		case c == 'n' && i+2 < len(in) && in[i] == 'i' && in[i+1] == 'l' && ednDelimiters[in[i+2]]:
@@ -199,7 +202,8 @@ func (p *ednParser) usualForm() bool {
 			p.at, p.out = p.at+i, b
 			return true
 		}
-		if b = append(b, ','); i < len(in) && in[i] == ' ' {
+		b = append(b, ',')
+		if i < len(in) && in[i] == ' ' {
 			i++
 		}
 	}
@@ -251,7 +255,8 @@ func (p *ednParser) sortShortNumbers(b []byte) bool {
 			}
 			text |= uint64(b[i]) << shift
 		}
-		if all = append(all, text); len(all) > maxSorted {
+		all = append(all, text)
+		if len(all) > maxSorted {
 			return true
 		}
 	}
@@ -273,7 +278,8 @@ func (p *ednParser) object(depth int) {
 	p.out, p.at = append(p.out, '{'), p.at+1
 	for p.hasMore('}', depth) {
 		key := len(p.out)
-		if p.form(depth + 1); p.err == nil && p.out[key] != '"' { // it is replaced by its JSON text
+		p.form(depth + 1)
+		if p.err == nil && p.out[key] != '"' { // it is replaced by its JSON text
 			p.out = appendString(p.out[:key], string(p.out[key:]))
 		}
 		p.out = append(p.out, ':')
@@ -296,7 +302,8 @@ func (p *ednParser) mapValue(depth int) {
 
 // tagged converts a form that begins with #: a set, a tag, or a symbolic number.
 func (p *ednParser) tagged(depth int) {
-	switch p.at++; {
+	p.at++
+	switch {
 	case p.beginsWith("{"):
 		p.list('}', depth)
 	case p.beginsWith(`"`), p.beginsWith("("): // a regular expression or a function
@@ -308,7 +315,8 @@ func (p *ednParser) tagged(depth int) {
 		if len(tag) == 0 {
 			p.fail("got %.1q after #, want a tag or a set", p.in[p.at:])
 		}
-		if p.form(depth + 1); string(tag) == "jepsen.independent.Tuple" {
+		p.form(depth + 1)
+		if string(tag) == "jepsen.independent.Tuple" {
 			p.out = asPair(p.out, start)
 		}
 	}
@@ -376,7 +384,8 @@ func (p *ednParser) quoted() {
 }
 
 func (p *ednParser) character() {
-	if p.at++; p.at == len(p.in) {
+	p.at++
+	if p.at == len(p.in) {
 		p.fail("the input ends inside a character")
 		return
 	}

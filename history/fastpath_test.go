@@ -44,7 +44,8 @@ func TestNumberRun(t *testing.T) {
 	for range 50_000 {
 		b := make([]byte, r.IntN(34))
 		for i := range b {
-			if b[i] = "0123456789,,,"[r.IntN(13)]; r.IntN(30) == 0 {
+			b[i] = "0123456789,,,"[r.IntN(13)]
+			if r.IntN(30) == 0 {
 				b[i] = byte(r.IntN(256))
 			}
 		}

@@ -118,7 +118,8 @@ func (d *decoder) setField(r *record, m *member) (err error) {
 	r.has |= f
 	switch f {
 	case fieldIndex:
-		if r.Index = int(m.natural); m.natural < 0 {
+		r.Index = int(m.natural)
+		if m.natural < 0 {
 			r.Index, err = parsePosition(r, f, v)
 		}
 	case fieldTime:
@@ -140,13 +141,15 @@ func (d *decoder) setField(r *record, m *member) (err error) {
 		n, err = parseNatural(v)
 		r.Due = time.Duration(n)
 	case fieldProcess:
-		if r.Process = int(m.natural); m.natural < 0 || m.natural > math.MaxInt32 {
+		r.Process = int(m.natural)
+		if m.natural < 0 || m.natural > math.MaxInt32 {
 			r.Process, err = d.parseProcess(m)
 		}
 	case fieldType:
 		r.Kind, err = d.parseKind(v)
 	case fieldF:
-		if r.F, err = d.textOf(m, ":"); r.F == "" {
+		r.F, err = d.textOf(m, ":")
+		if r.F == "" {
 			r.has &^= f
 		}
 		if len(d.rename) > 0 {
@@ -159,8 +162,10 @@ func (d *decoder) setField(r *record, m *member) (err error) {
 	case fieldRefusal:
 		var name string
 		var known bool
-		if name, err = d.decodeText(v, ":"); err == nil {
-			if r.Refusal, known = refusalOf(name); !known {
+		name, err = d.decodeText(v, ":")
+		if err == nil {
+			r.Refusal, known = refusalOf(name)
+			if !known {
 				err = fmt.Errorf("got %.40q, want %s", name, strings.Join(refusals[1:], ", "))
 			}
 		}
@@ -230,7 +235,8 @@ func (d *decoder) finishRecord(r *record) (name string, err error) {
 	if r.Value == nil {
 		r.Value = jsonNull
 	} else if r.Process != Nemesis && (r.odd || d.textNumbers || r.Value[0] == '"' && !r.journaled) {
-		if r.Value, err = d.canonical(r.Value, r.odd); err != nil {
+		r.Value, err = d.canonical(r.Value, r.odd)
+		if err != nil {
 			return "value", err
 		}
 	}

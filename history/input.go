@@ -57,7 +57,8 @@ func (in *input) skipLine(n int) {
 // skipBlanks returns false if nothing else follows.
 func (in *input) skipBlanks() bool {
 	for len(in.rest) == 0 || isBlank(in.rest[0]) {
-		if in.skip(skipBlanks(in.rest, 0)); len(in.rest) == 0 && !in.more() {
+		in.skip(skipBlanks(in.rest, 0))
+		if len(in.rest) == 0 && !in.more() {
 			return false
 		}
 	}

@@ -145,7 +145,8 @@ func (j *Journal) write() error {
 	j.buf = j.spare[:0]
 	j.mu.Unlock()
 	if err == nil && len(b) > 0 {
-		if _, err = j.file.Write(b); err != nil {
+		_, err = j.file.Write(b)
+		if err != nil {
 			err = fmt.Errorf("write journal: %w", err)
 		}
 	}
@@ -173,7 +174,8 @@ func (j *Journal) Close() error {
 	<-j.done
 	err := j.write()
 	if err == nil {
-		if err = j.file.Sync(); err != nil {
+		err = j.file.Sync()
+		if err != nil {
 			err = fmt.Errorf("sync journal: %w", err)
 		}
 	}
@@ -217,7 +219,8 @@ func writeLines(w io.Writer, h *History, appendLine func([]byte, Event) ([]byte,
 	var b []byte
 	for _, e := range h.Events {
 		var err error
-		if b, err = appendLine(b[:0], e); err != nil {
+		b, err = appendLine(b[:0], e)
+		if err != nil {
 			return err
 		}
 		if _, err := out.Write(b); err != nil {

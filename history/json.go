@@ -28,7 +28,8 @@ func (s *historyBuilder) readLines(r io.Reader, ignore ignoredFields) error {
 		}
 		r, wrong := d.decodeLine(in.rest[:size])
 		if wrong != nil {
-			if wrong.Truncated = wrong.Truncated && !whole; wrong.Truncated {
+			wrong.Truncated = wrong.Truncated && !whole
+			if wrong.Truncated {
 				wrong.Msg = "the last line is cut off: " + wrong.Msg
 			}
 			return in.locate(wrong)

@@ -146,7 +146,8 @@ func keysOf(h *History) (of []int32, keys []string, counts []int) {
 			if !ok {
 				continue
 			}
-			if k, ok = at[string(key)]; !ok {
+			k, ok = at[string(key)]
+			if !ok {
 				k = int32(len(keys))
 				at[string(key)] = k
 				keys, counts = append(keys, string(key)), append(counts, 0)

@@ -71,7 +71,8 @@ func detectFormat(b []byte) Format {
 	}
 	array := b[0] == '['
 	if array {
-		if b = trimBlank(b[1:]); len(b) == 0 || b[0] == ']' {
+		b = trimBlank(b[1:])
+		if len(b) == 0 || b[0] == ']' {
 			return JSONArray
 		}
 	}
@@ -91,7 +92,8 @@ func detectFormat(b []byte) Format {
 	} else if !beginsWithLine(b) {
 		json = jsonValues
 	}
-	switch b = trimBlank(b[1:]); {
+	b = trimBlank(b[1:])
+	switch {
 	case len(b) == 0 || b[0] == '}':
 		return json
 	case b[0] != '"':

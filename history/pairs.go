@@ -144,7 +144,8 @@ func (h *History) likelyCalls() int { return len(h.Events)/2 + len(h.Events)/64 
 func (h *History) EachPair(use func(Pair) error) error {
 	var open byProcess[Pair]
 	err := h.pairUp(func(_, _ int, p Pair) error {
-		if *open.of(p.Invoke.Process) = p; p.Complete == nil {
+		*open.of(p.Invoke.Process) = p
+		if p.Complete == nil {
 			return nil
 		}
 		return use(p)

@@ -180,7 +180,8 @@ func canonical(t *rapid.T, events []history.Event) []history.Event {
 	for i := range out {
 		if e := &out[i]; e.Process != history.Nemesis {
 			var err error
-			if e.Value, err = history.Canonical(e.Value); err != nil {
+			e.Value, err = history.Canonical(e.Value)
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -96,13 +96,15 @@ func (s *skipper) array(b []byte, i, depth int) (int, bool) {
 		switch c := b[i]; {
 		case c == '[':
 			depth, start = depth+1, i
-			if i = s.gap(b, i+1); i == len(b) || b[i] != ']' {
+			i = s.gap(b, i+1)
+			if i == len(b) || b[i] != ']' {
 				continue
 			}
 		case c-'1' < 9: // most elements are natural numbers
 			end := skipDigits(b, i+1)
 			if end < len(b) && b[end] == ',' {
-				if i = end + 1; end-start > 5 && b[start+1]-'1' < 9 {
+				i = end + 1
+				if end-start > 5 && b[start+1]-'1' < 9 {
 					i += numberRun(b[i:], ',')
 				}
 				continue
@@ -129,8 +131,11 @@ func (s *skipper) array(b []byte, i, depth int) (int, bool) {
 		for ; ok && i < len(b) && b[i] != ','; i++ {
 			if b[i] != ']' {
 				s.spaced, ok = true, s.blanks && isBlank(b[i])
-			} else if depth--; depth == outer {
-				return i + 1, true
+			} else {
+				depth--
+				if depth == outer {
+					return i + 1, true
+				}
 			}
 		}
 		if !ok || i == len(b) {
@@ -168,7 +173,8 @@ func numberRun(b []byte, separator byte) (n int) {
 }
 
 func (s *skipper) object(b []byte, i, depth int) (int, bool) {
-	if i = s.gap(b, i+1); i < len(b) && b[i] == '}' {
+	i = s.gap(b, i+1)
+	if i < len(b) && b[i] == '}' {
 		return i + 1, true
 	}
 	var last []byte
@@ -179,13 +185,16 @@ func (s *skipper) object(b []byte, i, depth int) (int, bool) {
 		}
 		s.odd = s.odd || bytes.Compare(last, b[i:end]) >= 0
 		last = b[i:end]
-		if i, ok = skipWord(b, s.gap(b, end), ":"); !ok {
+		i, ok = skipWord(b, s.gap(b, end), ":")
+		if !ok {
 			return i, false
 		}
-		if i, ok = s.value(b, i, depth+1); !ok {
+		i, ok = s.value(b, i, depth+1)
+		if !ok {
 			return i, false
 		}
-		if i = s.gap(b, i); i == len(b) || b[i] != ',' {
+		i = s.gap(b, i)
+		if i == len(b) || b[i] != ',' {
 			return skipWord(b, i, "}")
 		}
 		i = s.gap(b, i+1)
@@ -258,7 +267,8 @@ func (s *skipper) number(b []byte, i int) (int, bool) {
 	if i < len(b) && b[i] == '.' {
 		s.odd = true
 		dot := i
-		if i = skipDigits(b, i+1); i == dot+1 {
+		i = skipDigits(b, i+1)
+		if i == dot+1 {
 			return i, false
 		}
 	}
@@ -269,7 +279,8 @@ func (s *skipper) number(b []byte, i int) (int, bool) {
 			i++
 		}
 		exp := i
-		if i = skipDigits(b, i); i == exp {
+		i = skipDigits(b, i)
+		if i == exp {
 			return i, false
 		}
 	}

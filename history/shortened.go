@@ -56,7 +56,8 @@ func (s *shortenedNumbers) read(line int, names, cells []string) error {
 			continue
 		}
 		c := &s.columns[i]
-		if c.most = max(c.most, len(strings.TrimRight(digits, "0"))); c.first == nil {
+		c.most = max(c.most, len(strings.TrimRight(digits, "0")))
+		if c.first == nil {
 			c.first = wrong()
 		}
 	}

@@ -65,7 +65,8 @@ func (s *historyBuilder) pass(r *record) error {
 		return errNoStream
 	}
 	if to.events%checkEvery == 0 {
-		if to.share = s.share(); s.checkLimits(to.events, 0, r.Line) != nil {
+		to.share = s.share()
+		if s.checkLimits(to.events, 0, r.Line) != nil {
 			return errNoStream
 		}
 	}

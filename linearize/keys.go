@@ -15,7 +15,8 @@ func (m Model[State, In, Out]) split(history []Op[In, Out]) [][]int {
 	for i := range history {
 		if m.Key != nil {
 			key, known := m.Key(history[i].In), false
-			if n, known = numbers[key]; !known {
+			n, known = numbers[key]
+			if !known {
 				n, numbers[key] = len(keys), len(keys)
 			}
 		}

@@ -135,7 +135,8 @@ func busy(n int) []kvOp {
 	ops := make([]kvOp, n)
 	for i := range ops {
 		call, ret := int64(i)-r.Int64N(8), int64(i)+r.Int64N(8)
-		if ops[i] = get("x", value, call, ret); r.IntN(2) == 0 {
+		ops[i] = get("x", value, call, ret)
+		if r.IntN(2) == 0 {
 			value = fmt.Sprint(i)
 			ops[i] = put("x", value, call, ret)
 		}

@@ -25,7 +25,8 @@ func (m Model[State, In, Out]) part(history []Op[In, Out], at []int) verdict.Par
 		if o.Return == Never {
 			continue
 		}
-		if p.Ops[k].Reads = m.ReadOnly == nil || m.ReadOnly(o.In, o.Out); m.Order != nil {
+		p.Ops[k].Reads = m.ReadOnly == nil || m.ReadOnly(o.In, o.Out)
+		if m.Order != nil {
 			p.Order[k] = m.Order(o.In, o.Out)
 		}
 	}

@@ -132,7 +132,8 @@ func (k kind) history(r *rand.Rand, n int) []op {
 		o := all[r.IntN(len(all))]
 		ops[i] = op{In: c, Out: o.out, Call: int64(2*i) - r.Int64N(length), Return: int64(2*i) + r.Int64N(length)}
 		if r.IntN(8) < lost {
-			if ops[i].Out, ops[i].Return = "", linearize.Never; r.IntN(2) == 0 {
+			ops[i].Out, ops[i].Return = "", linearize.Never
+			if r.IntN(2) == 0 {
 				continue
 			}
 		}
@@ -268,14 +269,16 @@ func TestAgainstBruteForce(t *testing.T) {
 					m.Equal = func(a, b string) bool { return a == b }
 				}
 				got, err := linearize.Check(t.Context(), m, ops)
-				if err = cmp.Or(err, k.confirm(ops, got)); err != nil {
+				err = cmp.Or(err, k.confirm(ops, got))
+				if err != nil {
 					t.Fatalf("%v: %+v\nReadOnly %t, Order %t\n%+v", err, got, m.ReadOnly != nil, m.Order != nil, ops)
 				}
 				if !got.OK {
 					illegal++
 				}
 			}
-			if t.Logf("%d histories, %d illegal", n, illegal); illegal < n/50 || illegal > n*9/10 {
+			t.Logf("%d histories, %d illegal", n, illegal)
+			if illegal < n/50 || illegal > n*9/10 {
 				t.Error("too one-sided")
 			}
 		})

@@ -87,7 +87,8 @@ func TestBoundOfRhythm(t *testing.T) {
 
 func TestTriggersAreSortedLast(t *testing.T) {
 	s := Schedule{{On: plan.Trigger{Event: plan.LeaderChange}}, {At: 2}, {At: 1}}
-	if s.Sort(); s[0].At != 1 || s[1].At != 2 {
+	s.Sort()
+	if s[0].At != 1 || s[1].At != 2 {
 		t.Errorf("the steps start at %v, %v and %v", s[0].At, s[1].At, s[2].At)
 	}
 }
@@ -96,7 +97,8 @@ func TestTriggersAreSortedLast(t *testing.T) {
 func TestMemoryLimitOfANewServer(t *testing.T) {
 	for limit, want := range map[int64]int{0: 1, 1: 0} {
 		p := prover{b: &Reconciler{}}
-		if p.checkLimits("n1", cluster.Limits{Headroom: 1}, cluster.Usage{MemoryLimit: limit}, false); len(p.problems) != want {
+		p.checkLimits("n1", cluster.Limits{Headroom: 1}, cluster.Usage{MemoryLimit: limit}, false)
+		if len(p.problems) != want {
 			t.Errorf("limit %d: %q", limit, p.problems)
 		}
 	}

@@ -149,7 +149,8 @@ func strobeScript(every time.Duration) func([]string, map[string]cluster.Skew) f
 				if err := s.Apply(ctx, next); err != nil {
 					return err
 				}
-				if since += every; since >= proveStrobe && flip%2 == 0 {
+				since += every
+				if since >= proveStrobe && flip%2 == 0 {
 					since = 0
 					if err := s.Prove(ctx); err != nil {
 						return err

@@ -41,7 +41,8 @@ func simulateLink(rng *rand.Rand, s cluster.Shape, wait time.Duration, count int
 		}
 	}
 	slices.Sort(took)
-	if q.Arrived = len(took); q.Arrived > 0 {
+	q.Arrived = len(took)
+	if q.Arrived > 0 {
 		q.Min, q.P50, q.P99, q.Max = took[0], took[len(took)/2], took[len(took)*99/100], took[len(took)-1]
 	}
 	return q

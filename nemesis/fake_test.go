@@ -230,7 +230,8 @@ func (f fakeNet) Measure(_ context.Context, links []cluster.Link, count int, ove
 		}
 		all[l] = f.w.quality(s, count)
 	}
-	if f.w.noisy--; f.w.noisy >= 0 {
+	f.w.noisy--
+	if f.w.noisy >= 0 {
 		for l, q := range all {
 			q.P50, q.P99, q.Max = q.P50+20*time.Millisecond, q.P99+90*time.Millisecond, q.Max+90*time.Millisecond
 			all[l] = q
@@ -366,7 +367,8 @@ func (f fakeDisks) Apply(_ context.Context, n string, d cluster.Disk) error {
 	if f.w.isLost(true) {
 		return errLost
 	}
-	if f.w.lapses--; f.w.lapses >= 0 {
+	f.w.lapses--
+	if f.w.lapses >= 0 {
 		clear(f.w.disks)
 		f.w.disks[n] = d
 		return fmt.Errorf("apply: %w", cluster.ErrLapsed)

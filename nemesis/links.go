@@ -140,15 +140,18 @@ func (s linkSpec) chooseLinks(ctx context.Context, c *cluster.Cluster, rng *rand
 	switch {
 	case s.ends != "":
 		a, b, _ := strings.Cut(s.ends, "..")
-		if left, err = chooseEnd(ctx, c, rng, before, a); err != nil {
+		left, err = chooseEnd(ctx, c, rng, before, a)
+		if err != nil {
 			return nil, nil, err
 		}
-		if right, err = chooseEnd(ctx, c, rng, before, b); err != nil {
+		right, err = chooseEnd(ctx, c, rng, before, b)
+		if err != nil {
 			return nil, nil, err
 		}
 		nodes = exceptNodes(slices.Compact(slices.Sorted(slices.Values(slices.Concat(left, right)))), []string{cluster.Clients})
 	case s.of != "":
-		if right, err = s.of.chooseNodes(ctx, c, rng, before); err != nil {
+		right, err = s.of.chooseNodes(ctx, c, rng, before)
+		if err != nil {
 			return nil, nil, err
 		}
 		nodes = right

@@ -252,7 +252,8 @@ func (p *parser) parseArguments() ([]argument, error) {
 // faultList parses the faults of a mix, up to the closing parenthesis.
 func (p *parser) faultList(k Kind) (Fault, error) {
 	open := p.at - 1
-	if p.depth++; p.depth > maxDepth {
+	p.depth++
+	if p.depth > maxDepth {
 		return nil, p.errorf(open, "too many nested faults")
 	}
 	defer func() { p.depth-- }()

@@ -52,7 +52,8 @@ func endServers(c *cluster.Cluster, fault string, nodes []string, end func(ctx c
 			var wg sync.WaitGroup
 			for i, n := range nodes {
 				wg.Go(func() {
-					if seen[i], errs[i] = do(ctx, n); errs[i] != nil {
+					seen[i], errs[i] = do(ctx, n)
+					if errs[i] != nil {
 						errs[i] = fmt.Errorf("%s: %w", n, errs[i])
 					}
 				})

@@ -89,7 +89,8 @@ func (p *prover) askServer(ctx context.Context, node string, askServer func() er
 			p.observe("another fault keeps %s %s", node, state.ClusterState())
 			return false, nil
 		}
-		if err = askServer(); err == nil {
+		err = askServer()
+		if err == nil {
 			return true, nil
 		}
 		if p.b.isDead(ctx, node) {
@@ -189,7 +190,8 @@ func (p *prover) proveClocks(ctx context.Context, _ DesiredState, _ bool) error 
 				wrong = ""
 				break
 			}
-			if wrong = p.checkClock(n, told); wrong == "" || try < clockTries-1 && p.b.rt.Sleep(ctx, askAgain/2) != nil {
+			wrong = p.checkClock(n, told)
+			if wrong == "" || try < clockTries-1 && p.b.rt.Sleep(ctx, askAgain/2) != nil {
 				break
 			}
 		}
@@ -276,7 +278,8 @@ func (p *prover) proveDisks(ctx context.Context, all DesiredState, first bool) e
 // times. It returns the last report, and how many probes it made.
 func (p *prover) probeDisk(ctx context.Context, n string, most int) (last cluster.DiskReport, made int, err error) {
 	for ; made < most && last.Err == ""; made++ {
-		if last, err = p.b.c.Disks.Probe(ctx, n); err != nil {
+		last, err = p.b.c.Disks.Probe(ctx, n)
+		if err != nil {
 			return last, made, fmt.Errorf("probe the disk of %s: %w", n, err)
 		}
 	}

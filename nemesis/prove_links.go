@@ -236,7 +236,8 @@ func (p *prover) measureShapes(ctx context.Context, want cluster.LinkState, reac
 			return fmt.Errorf("measure links: %w", err)
 		}
 		alive := slices.DeleteFunc(slices.Clone(links), func(l cluster.Link) bool { _, ok := qualities[l]; return !ok })
-		if p.asked++; len(alive) == 0 {
+		p.asked++
+		if len(alive) == 0 {
 			p.idle++
 			p.observe("the ends of all these links are dead")
 			return nil

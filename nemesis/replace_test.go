@@ -49,7 +49,8 @@ func TestFailedReplacementIsCompleted(t *testing.T) {
 					n, c, w := stage(t, 5, 1)
 					m, left := *c.Members, 1
 					fail(c, w, m, func() error {
-						if left--; left >= 0 {
+						left--
+						if left >= 0 {
 							return failed
 						}
 						return nil

@@ -21,7 +21,8 @@ func TestNoFaultFitsABareCluster(t *testing.T) {
 	}
 	for _, text := range []string{"isolate", "partition", "delay:5ms", "crash"} {
 		c, _ := newWorld(1)
-		if c.Disks = nil; parse(t, text).Applicable(c) == nil {
+		c.Disks = nil
+		if parse(t, text).Applicable(c) == nil {
 			t.Errorf("%s is applicable to one node without a disk", text)
 		}
 	}

@@ -300,7 +300,8 @@ func (d *decoder) readFault(n *yaml.Node, at string) Fault {
 
 // scalarText returns the text of a node, or an empty text if the node has none.
 func (d *decoder) scalarText(n *yaml.Node) string {
-	if n = yamlnode.ResolveAlias(n); n.Kind == yaml.ScalarNode {
+	n = yamlnode.ResolveAlias(n)
+	if n.Kind == yaml.ScalarNode {
 		return n.Value
 	}
 	return ""

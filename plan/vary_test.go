@@ -133,7 +133,8 @@ func TestIncludeExcludeRepeat(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err = p.Cells(); err == nil || !strings.Contains(err.Error(), want) || strings.Count(err.Error(), want) != 1 {
+		_, err = p.Cells()
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Count(err.Error(), want) != 1 {
 			t.Errorf("%s: got %v, want %s once", text, err, want)
 		}
 	}

@@ -41,7 +41,8 @@ func groupErrors(ops *operationList) ([]errorRow, string) {
 		g := known[x]
 		if g == nil {
 			key := x.outcome.String() + digits.ReplaceAllString(x.text, "#")
-			if g = groups[key]; g == nil {
+			g = groups[key]
+			if g == nil {
 				g = &errorRow{Outcome: x.outcome, Text: cutText(o.Err(), maxShown), First: humanize.Time(o.Start), at: o.Start}
 				groups[key] = g
 			}

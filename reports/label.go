@@ -82,7 +82,8 @@ func onlyStep(v json.RawMessage, f string) (args []json.RawMessage, ok bool) {
 // appendLogStep writes `k2 17 → offset 4` for a send, and `k2 from 4 → [[4 17]]` for a poll.
 func appendLogStep(b []byte, f string, asked, answered []json.RawMessage) []byte {
 	if len(asked) == 2 {
-		if b = append(appendKey(b, asked[0]), ' '); f == "poll" {
+		b = append(appendKey(b, asked[0]), ' ')
+		if f == "poll" {
 			b = append(b, "from "...)
 		}
 		b = append(appendPlain(b, asked[1]), ' ')
@@ -219,7 +220,8 @@ func shorten(v json.RawMessage) (first, last json.RawMessage, n int) {
 	for e := range elements(v) {
 		ends[n%len(ends)] = at
 		at += len(e) + 1
-		if n++; n == longList/2 {
+		n++
+		if n == longList/2 {
 			head = at - 1
 		}
 	}

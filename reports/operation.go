@@ -68,7 +68,8 @@ func (l *operationList) at(i int) operation {
 func (l *operationList) all(yield func(int, *operation) bool) {
 	var o operation
 	for i := range l.pairs {
-		if o = l.at(i); !yield(i, &o) {
+		o = l.at(i)
+		if !yield(i, &o) {
 			return
 		}
 	}

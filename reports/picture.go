@@ -214,7 +214,8 @@ func faultBands(windows []history.Window, x func(time.Duration) float64, top flo
 func faultLabel(w history.Window, width float64) string {
 	kind, _, _ := strings.Cut(w.Fault, ":")
 	for _, label := range []string{fmt.Sprintf("%d %s", w.ID, w.Fault), fmt.Sprintf("%d %s", w.ID, kind), fmt.Sprint(w.ID)} {
-		if label = showControls(label); textWidthOf(label) <= width {
+		label = showControls(label)
+		if textWidthOf(label) <= width {
 			return label
 		}
 	}

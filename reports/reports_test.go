@@ -144,7 +144,8 @@ func TestWriteAllAndLoad(t *testing.T) {
 	if err := j.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, r.Results.Judged, err = reports.ReadHistory(r.Dir); err != nil {
+	_, r.Results.Judged, err = reports.ReadHistory(r.Dir)
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := reports.WriteAll(r); err != nil {

@@ -23,7 +23,8 @@ func Require(bounds []plan.Requirement, r Results) []checker.Result {
 		var res checker.Result
 		switch b.Figure {
 		case plan.Available:
-			if res = requireAnswers(b, r.Availability); res.Verdict == checker.Invalid && r.Machine.TooBusy() {
+			res = requireAnswers(b, r.Availability)
+			if res.Verdict == checker.Invalid && r.Machine.TooBusy() {
 				res = r.Machine.excuse(res)
 			}
 		case plan.Staleness:

@@ -158,16 +158,19 @@ func Load(dir string) (Run, error) {
 	var err error
 	r.Plan, err = r.Dir.ReadPlan()
 	info, infoErr := r.Dir.ReadInfo()
-	if r.Info = info; info.Recorded != nil {
+	r.Info = info
+	if info.Recorded != nil {
 		r.Plan, err = info.Recorded.Plan(), nil
 	}
-	if err = cmp.Or(err, infoErr); err != nil {
+	err = cmp.Or(err, infoErr)
+	if err != nil {
 		return r, err
 	}
 	h, now, historyErr := ReadHistory(r.Dir)
 	r.History = h
 	r.Results, err = readResults(r.Dir)
-	if err = cmp.Or(r.Results.lostEnd(r.History, now), historyErr, err); err != nil {
+	err = cmp.Or(r.Results.lostEnd(r.History, now), historyErr, err)
+	if err != nil {
 		return r, err
 	}
 	if r.Results.Version != ResultsVersion {

@@ -146,7 +146,8 @@ func measureLoad(r Run) (l load) {
 		if p.Complete != nil {
 			took = p.Complete.Time - p.Invoke.Time
 		}
-		if l.calm += took; took >= r.Plan.OpTimeout && !p.Answered() {
+		l.calm += took
+		if took >= r.Plan.OpTimeout && !p.Answered() {
 			l.hung += took
 		}
 	}

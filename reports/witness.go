@@ -166,7 +166,8 @@ func (w *witness) collect(events []int, ops *operationList, at map[int]int) {
 		}
 	}
 	slices.SortStableFunc(w.Ops, func(a, b operation) int { return int(a.Start - b.Start) })
-	if w.Hidden = max(len(w.Ops)-maxDrawn, 0); w.Hidden > 0 {
+	w.Hidden = max(len(w.Ops)-maxDrawn, 0)
+	if w.Hidden > 0 {
 		w.Ops = w.Ops[:maxDrawn]
 	}
 }
@@ -249,7 +250,8 @@ func (w *witness) stackLanes() float64 {
 	for i := range w.Lanes {
 		l := &w.Lanes[i]
 		l.Y = y
-		if y += laneHeight; l.tall {
+		y += laneHeight
+		if l.tall {
 			y += labelHeight
 		}
 		l.Bottom = y - 3

@@ -48,7 +48,8 @@ func (m *meter) countCall(p history.Pair) {
 		if at.Figures == nil {
 			at.Figures = map[string]*calls{}
 		}
-		if c = findOrAdd(at.Figures, p.F()); at.Stage != Changing {
+		c = findOrAdd(at.Figures, p.F())
+		if at.Stage != Changing {
 			c.silence = findOrAdd(m.silences, phaseSide{at.Phase, at.Side})
 		}
 	}
@@ -147,7 +148,8 @@ func (m *meter) report() Report {
 func rateOf(s scope, parts []part) Rate {
 	r := Rate{Phase: s.phase, Side: s.side, F: s.name}
 	for _, p := range parts {
-		if r.Add(p.Counts); p.usual != nil {
+		r.Add(p.Counts)
+		if p.usual != nil {
 			r.Compared += p.Total()
 			r.Usual += float64(p.Total()) * float64(p.usual.Answered()) / float64(p.usual.Total())
 		}
@@ -187,7 +189,8 @@ func (s *silenceSearch) add(p history.Pair, limit time.Duration) {
 		s.silent, s.from = true, p.Invoke.Time
 	}
 	if p.Complete != nil && p.Complete.Time <= limit {
-		if limit = p.Complete.Time; p.Answered() {
+		limit = p.Complete.Time
+		if p.Answered() {
 			heap.Push(&s.answers, limit)
 		}
 	}

@@ -81,7 +81,8 @@ func TestTotalsTwin(t *testing.T) {
 				n.OK++
 				times[k] = append(times[k], c.latency())
 			case history.Fail:
-				if n.Fail++; c.unmet {
+				n.Fail++
+				if c.unmet {
 					n.Unmet++
 				}
 			default:

@@ -154,7 +154,8 @@ func (b *brute) sequential() bool {
 	b.from = slices.Clone(from)
 	for i, o := range b.ops { // a crashed compare-and-set that took effect must have found its value
 		if o.Crashed && o.See != None {
-			if b.from[i] = b.source(o); b.from[i] == -3 {
+			b.from[i] = b.source(o)
+			if b.from[i] == -3 {
 				return false
 			}
 		}

@@ -24,7 +24,8 @@ func judgeCausal(ctx context.Context, clocks clocks) (*causality, error) {
 	t := clocks.t
 	c := &causality{causal: newTally(Causal), clocks: clocks, g: t.newGraph(t.isRead)}
 	var cycle []edge
-	if c.order, cycle = c.g.Order(); cycle != nil {
+	c.order, cycle = c.g.Order()
+	if cycle != nil {
 		v := c.g.cycleViolation(Causal, cycle)
 		c.causal.add(t, v.accused, 0, func() violation { return v })
 		return c, nil
@@ -222,7 +223,8 @@ func (w *writeCursor) eachLatest(r int32, clock []int32, f func(int32)) {
 		for int(at) < len(all) && t.pos[all[at]] < upto {
 			at++
 		}
-		if w.at[l] = at; at > 0 {
+		w.at[l] = at
+		if at > 0 {
 			f(all[at-1])
 		}
 	}

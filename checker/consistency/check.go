@@ -54,7 +54,8 @@ func (c check) Check(ctx context.Context, h *history.History) (checker.Result, e
 		return checker.Result{}, err
 	}
 	res := checker.Result{Verdict: checker.Valid, Notes: c.o.failedCAS().Notes(h)}
-	if res.Data, err = json.Marshal(r); err != nil {
+	res.Data, err = json.Marshal(r)
+	if err != nil {
 		return checker.Result{}, fmt.Errorf("encode report: %w", err)
 	}
 	for _, f := range slices.Backward(r.Refuted) { // the witness of the model itself comes first

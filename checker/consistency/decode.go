@@ -121,7 +121,8 @@ func FromHistory(h *history.History, o Options) (*Input, error) {
 func callNumbers(h *history.History) (before []int32, calls int32) {
 	before = make([]int32, len(h.Events))
 	for i := range h.Events {
-		if before[i] = calls; h.Events[i].Kind == history.Invoke && h.Events[i].Process != history.Nemesis {
+		before[i] = calls
+		if h.Events[i].Kind == history.Invoke && h.Events[i].Process != history.Nemesis {
 			calls++
 		}
 	}

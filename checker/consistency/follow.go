@@ -207,7 +207,8 @@ func (f *follower) visibilityPath(w, r, piece int32) []edge {
 		}
 		var way []edge
 		if t.writerOf[by] != w {
-			if way = f.readPath(t.writerOf[by], w); way == nil {
+			way = f.readPath(t.writerOf[by], w)
+			if way == nil {
 				continue
 			}
 		}

@@ -48,7 +48,8 @@ func (t *trace) asTransactions(keys int, m decide.Model) *decide.History {
 func (t *trace) versionNumbers() []int32 {
 	numbers, n := make([]int32, len(t.ops)), int32(0)
 	for i := range numbers {
-		if numbers[i] = n; t.writer(int32(i)) {
+		numbers[i] = n
+		if t.writer(int32(i)) {
 			n++
 		}
 	}
@@ -106,7 +107,8 @@ func (c *classifier) sequentialBriefly() (core []int32) {
 	for _, p := range writes {
 		h.Order = append(h.Order, decide.Pair{First: version[p.First], Second: version[p.Second]})
 	}
-	if _, core, err = c.t.ask(c.ctx, h, decide.Serial, brief); core != nil || err != nil {
+	_, core, err = c.t.ask(c.ctx, h, decide.Serial, brief)
+	if core != nil || err != nil {
 		h.Order = nil
 		_, core, err = c.t.ask(c.ctx, h, decide.Serial, brief)
 	}

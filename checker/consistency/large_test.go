@@ -213,7 +213,8 @@ func TestCheckers(t *testing.T) {
 	if err != nil || c.states[Sequential] != open || c.why[Sequential] == "" {
 		t.Errorf("without time: %v, %v, %v", c.states, c.why, err)
 	}
-	if c, err = decideModels(context.Background(), ops, init, Options{Memory: 1000}); err != nil || c.states[CausalMemory] != open {
+	c, err = decideModels(context.Background(), ops, init, Options{Memory: 1000})
+	if err != nil || c.states[CausalMemory] != open {
 		t.Errorf("without memory: %v, %v, %v", c.states, c.why, err)
 	}
 	if c.states[Sequential] != refuted || c.states[CausalConvergence] != holds {

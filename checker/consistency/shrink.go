@@ -80,7 +80,8 @@ func (t *trace) judgeAlone(ctx context.Context, ops, init []int32, memory int64)
 			o.See = None
 		}
 		key := o.Key
-		if o.Key = number(keys, key, 0); int(o.Key) == len(starts) {
+		o.Key = number(keys, key, 0)
+		if int(o.Key) == len(starts) {
 			starts = append(starts, number(values, init[key], 1))
 		}
 		o.See, o.Set = number(values, o.See, 1), number(values, o.Set, 1)

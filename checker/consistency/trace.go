@@ -113,13 +113,15 @@ func newTrace(ops []Op, init []int32) (*trace, error) {
 		if i > 0 && o.Call < ops[i-1].Call {
 			return nil, fmt.Errorf("index operations: operation %d is called before the one in front of it", i)
 		}
-		if place[i] = int32(len(t.ops)); !o.Crashed || seen[i] {
+		place[i] = int32(len(t.ops))
+		if !o.Crashed || seen[i] {
 			t.ops = append(t.ops, o)
 		}
 	}
 	t.writerOf = make([]int32, len(t.ops))
 	for i := range t.ops {
-		if t.writerOf[i] = t.sourceOf(int32(i), init, setter, many); t.writerOf[i] >= 0 {
+		t.writerOf[i] = t.sourceOf(int32(i), init, setter, many)
+		if t.writerOf[i] >= 0 {
 			t.writerOf[i] = place[t.writerOf[i]]
 		}
 	}

@@ -43,7 +43,8 @@ func (v *viewSearch) refute(ctx context.Context, model string, g *graph, chains 
 		if cycle != nil {
 			return new(g.cycleViolation(model, cycle)), nil
 		}
-		if v.work += int64(len(g.Edges)) * int64(v.c.k); v.work > maxWork {
+		v.work += int64(len(g.Edges)) * int64(v.c.k)
+		if v.work > maxWork {
 			return nil, errWork
 		}
 		if err := g.fillClocks(ctx, &v.c, order); err != nil {

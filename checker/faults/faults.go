@@ -103,7 +103,8 @@ func Summarize(h *history.History) *Report {
 			return windows[i].SideOf(node) == "hit" || windows[i].SideOf(node) == "minority"
 		}
 		for _, p := range between(calls, windows[i].Start, windows[i].Stop) {
-			if w.addCall(p); isHit(p.Invoke.Node) {
+			w.addCall(p)
+			if isHit(p.Invoke.Node) {
 				w.hit++
 			}
 		}
@@ -219,7 +220,8 @@ func (c Counts) String() string {
 }
 
 func (c *Calls) addCall(p history.Pair) {
-	if c.Asked++; p.Answered() {
+	c.Asked++
+	if p.Answered() {
 		c.Answered++
 	}
 }

@@ -93,7 +93,8 @@ func (c *check) decodeStep(o *op, s, asked step, answered *bool) (err error) {
 	case string(s.name) == "send" && s.n == 2:
 		r, v := record{offset: -1}, s.args[1]
 		if offset, inner, pair := history.SplitPair(v); pair && !(asked.n == 2 && sameList(asked.args[1], v)) {
-			if r.offset, err = parseOffset(offset); err != nil {
+			r.offset, err = parseOffset(offset)
+			if err != nil {
 				return err
 			}
 			v = inner
@@ -212,13 +213,15 @@ func (c *check) decodePlainPoll(o *op, v []byte) bool {
 				return false
 			}
 			polls = append(polls, record{c.messageNumber(key, int32(value)), offset})
-			if v = v[end:]; v[0] == ',' {
+			v = v[end:]
+			if v[0] == ',' {
 				v = v[1:]
 			}
 		}
 		v, ok = bytes.CutPrefix(v, []byte("]"))
 	}
-	if c.scratch = polls; ok {
+	c.scratch = polls
+	if ok {
 		o.polls = slices.Clone(polls)
 	}
 	return ok
@@ -238,7 +241,8 @@ func natural(v []byte, i int, end byte) (n int64, next int) {
 
 // inside returns the text between the brackets of a JSON list or object.
 func inside(v []byte, bracket byte) (items []byte, ok bool) {
-	if v = bytes.TrimSpace(v); len(v) < 2 || v[0] != bracket {
+	v = bytes.TrimSpace(v)
+	if len(v) < 2 || v[0] != bracket {
 		return nil, false
 	}
 	return bytes.TrimSpace(v[1 : len(v)-1]), true
@@ -364,7 +368,8 @@ func (c *check) indexMessages(o *op) error {
 			return fmt.Errorf("%s is sent by %s and by %s; messages must be unique", c.describeMessage(r.message), describeEvent(cmp.Or(m.send.Invoke, m.send.Complete)), describeEvent(cmp.Or(o.Invoke, o.Complete)))
 		}
 		if m.send == nil || o.Outcome() != history.Fail {
-			if m.send = o; o.Invoke != nil {
+			m.send = o
+			if o.Invoke != nil {
 				m.sent = o.Invoke.Index
 			}
 		}

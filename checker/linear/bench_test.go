@@ -105,7 +105,8 @@ func simulateClients(seed uint64, s shape) *history.History {
 							old, value = in[1:i], in[i+1:len(in)-1]
 						}
 					}
-					if kind = history.Fail; old == state {
+					kind = history.Fail
+					if old == state {
 						previous, state, kind = append(previous, state), value, history.OK
 					} else if s.saw {
 						out = fmt.Sprintf("[%s,%s,%s]", old, value, state)

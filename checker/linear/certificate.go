@@ -93,7 +93,8 @@ func (r *keyDecider) writeCertificate(p problem, res keyResult) {
 	c, err := p.certificate(res.decision)
 	if err == nil {
 		var b []byte
-		if b, err = json.Marshal(c); err == nil {
+		b, err = json.Marshal(c)
+		if err == nil {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			_, err = r.l.o.Certificates.Write(append(b, '\n'))

@@ -27,7 +27,8 @@ func openQueue(ordered bool) func(*keyCalls) (problem, error) {
 		}
 		var err error
 		x.ops, x.at, err = decodeCalls(k, func(c call) (in queue.In, out queue.Out, use bool, err error) {
-			switch in.Deq = c.Invoke.F == "dequeue"; {
+			in.Deq = c.Invoke.F == "dequeue"
+			switch {
 			case c.Invoke.F == "enqueue": // even if it failed, because certificates have the numbers of values
 				in.V = x.values.NumberOf(c.in)
 			case !in.Deq:
@@ -49,7 +50,8 @@ func openList(k *keyCalls) (problem, error) {
 		model: ordered.ListModel(), values: jsonvalue.NewNames(), special: ordered.DecideList, named: "list order", needs: ordered.ListNeeds,
 	}
 	return x.open(k, verbsOf("append", "read"), func(c call) (in ordered.ListIn, out ordered.ListOut, err error) {
-		if in.Append = c.Invoke.F == "append"; in.Append {
+		in.Append = c.Invoke.F == "append"
+		if in.Append {
 			in.V = x.values.NumberOf(c.in)
 		} else {
 			out.List, err = c.elements(x.values)
@@ -65,7 +67,8 @@ func openGrowSet(k *keyCalls) (problem, error) {
 		model: ordered.SetModel(), values: jsonvalue.NewNames(), special: ordered.DecideSet, named: "set order", needs: ordered.SetNeeds,
 	}
 	return x.open(k, verbsOf("add", "read"), func(c call) (in ordered.SetIn, out ordered.SetOut, err error) {
-		if in.Add = c.Invoke.F == "add"; in.Add {
+		in.Add = c.Invoke.F == "add"
+		if in.Add {
 			in.V = x.values.NumberOf(c.in)
 		} else {
 			out.Set, err = c.elements(x.values)
@@ -119,7 +122,8 @@ func openPresence(k *keyCalls) (problem, error) {
 	x := &object[objects.SetState, objects.SetIn, objects.SetOut]{model: objects.Set(), needs: objects.NeedsSet}
 	byName := map[string]objects.SetVerb{"contains": objects.Contains, "add": objects.Add, "remove": objects.Remove, "read": objects.ReadAll}
 	_, err := x.open(k, verbsOf("add", "remove", "contains", "read"), func(c call) (in objects.SetIn, out objects.SetOut, err error) {
-		if in.Verb = byName[c.Invoke.F]; in.Verb == objects.ReadAll {
+		in.Verb = byName[c.Invoke.F]
+		if in.Verb == objects.ReadAll {
 			all, err := c.elements(values)
 			return in, objects.Elements(all), err
 		}

@@ -24,7 +24,8 @@ func (x *object[S, In, Out]) open(k *keyCalls, v verbs, decode func(call) (In, O
 		case c.failed() || c.crashed() && (f == "read" || f == "get" || f == "contains"):
 			return in, out, false, nil
 		}
-		if in, out, err = decode(c); errors.Is(err, errIgnored) {
+		in, out, err = decode(c)
+		if errors.Is(err, errIgnored) {
 			return in, out, false, nil
 		}
 		return in, out, true, err

@@ -35,14 +35,16 @@ func TestWitnessOfAFailedCAS(t *testing.T) {
 			failed := false
 			for _, i := range a.Events {
 				e := h.Events[i]
-				if failed = failed || e.Kind == history.Fail; e.F == "read" && e.Kind == history.OK {
+				failed = failed || e.Kind == history.Fail
+				if e.F == "read" && e.Kind == history.OK {
 					readers = append(readers, fmt.Sprintf("read (process %d on", e.Process))
 				}
 			}
 			if !failed {
 				continue
 			}
-			if withReads += len(readers); !strings.Contains(a.Text, "failed") {
+			withReads += len(readers)
+			if !strings.Contains(a.Text, "failed") {
 				t.Fatalf("seed %d: nothing says that a cas failed: %s", seed, a.Text)
 			}
 			for _, reader := range readers {
@@ -68,7 +70,8 @@ func TestLostElementOfALargeSet(t *testing.T) {
 	}
 	for i := range 420 {
 		v := fmt.Sprint(i)
-		if call("add", v, v); i != 400 {
+		call("add", v, v)
+		if i != 400 {
 			held = append(held, v)
 		}
 		call("read", "null", "["+strings.Join(held, ",")+"]")

@@ -84,7 +84,8 @@ func (t *translation) findChanges() string {
 			if s.Verb == objects.ReadKey {
 				continue
 			}
-			if k.verb = cmp.Or(k.verb, s.Verb); k.verb != s.Verb {
+			k.verb = cmp.Or(k.verb, s.Verb)
+			if k.verb != s.Verb {
 				return "a key is both a register and a list"
 			}
 			if s.Value == objects.Empty {
@@ -131,7 +132,8 @@ func (t *translation) addRead(op, key int32, seen, own []int32) bool {
 	if others < 0 || !slices.Equal(seen[others:], own) {
 		return false
 	}
-	if seen = seen[:others]; others == 0 {
+	seen = seen[:others]
+	if others == 0 {
 		t.reads = append(t.reads, versionRead{op, key, -1})
 		return true
 	}

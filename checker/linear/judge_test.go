@@ -65,7 +65,8 @@ func TestJudgeOfRegisters(t *testing.T) {
 	in := func(r *rand.Rand, i int) []objects.Step {
 		steps := randomSteps(3)(r, i)
 		for n := range steps {
-			if steps[n].Verb = min(steps[n].Verb, objects.WriteKey); steps[n].Key == 2 && steps[n].Value == 44 {
+			steps[n].Verb = min(steps[n].Verb, objects.WriteKey)
+			if steps[n].Key == 2 && steps[n].Value == 44 {
 				steps[n].Value = objects.Empty
 			}
 		}

@@ -409,7 +409,8 @@ func TestKindsWithAndWithoutSpecialDecider(t *testing.T) {
 				t.Fatalf("%s seed %d: %s (%s) and %s (%s)\n%s", name, seed, a.Verdict, a.Reason, b.Verdict, b.Reason, show(h))
 			}
 			if a.Verdict == checker.Unknown {
-				if open++; !strings.Contains(a.Reason, "no acknowledged") {
+				open++
+				if !strings.Contains(a.Reason, "no acknowledged") {
 					t.Fatalf("%s seed %d: %s\n%s", name, seed, a.Reason, show(h))
 				}
 				continue

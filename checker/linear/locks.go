@@ -29,7 +29,8 @@ func openLock(l lock.Lock) func(*keyCalls) (problem, error) {
 			if f := c.Invoke.F; f == "release" || f == "unlock" {
 				in.Verb = lock.Release
 			} else if l.Fenced && !jsonvalue.IsNull(c.out) {
-				if out.Token, err = strconv.ParseInt(string(c.out), 10, 64); err != nil {
+				out.Token, err = strconv.ParseInt(string(c.out), 10, 64)
+				if err != nil {
 					err = c.resultError("a fencing token, a whole number")
 				}
 			}
@@ -49,7 +50,8 @@ func openSemaphore(k *keyCalls) (problem, error) {
 	return x.open(k, verbsOf("acquire", "release"), func(c call) (_ objects.Permits, _ bool, err error) {
 		n := int64(1)
 		if !jsonvalue.IsNull(c.in) {
-			if n, err = strconv.ParseInt(string(c.in), 10, 32); err != nil || n < 1 {
+			n, err = strconv.ParseInt(string(c.in), 10, 32)
+			if err != nil || n < 1 {
 				err = c.argumentError("a number of permits, or nil for 1")
 			}
 		}

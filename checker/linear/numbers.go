@@ -49,7 +49,8 @@ func openNumber(k *keyCalls) (problem, error) {
 			in.N, err = numberOrNone(c.in, c.argumentError)
 		case "add", "inc", "dec":
 			in.Verb = objects.AddNumber
-			if in.N, err = parseNumber(c.in, c.argumentError, aNumber); c.Invoke.F == "dec" {
+			in.N, err = parseNumber(c.in, c.argumentError, aNumber)
+			if c.Invoke.F == "dec" {
 				in.N = -in.N
 			}
 		}
@@ -69,7 +70,8 @@ func openAddGet(k *keyCalls) (problem, error) {
 		model: ordered.AddGetModel(), special: ordered.DecideAddGet, named: "counter order", needs: ordered.AddGetNeeds,
 	}
 	return x.open(k, verbsOf("add", "add-and-get", "read"), func(c call) (in ordered.AddIn, out ordered.AddOut, err error) {
-		if in.Add = c.Invoke.F != "read"; in.Add {
+		in.Add = c.Invoke.F != "read"
+		if in.Add {
 			in.Delta, err = parseNumber(c.in, c.argumentError, aNumber)
 		}
 		if err == nil && c.acknowledged() {
@@ -94,7 +96,8 @@ func openVersions(k *keyCalls) (problem, error) {
 	}
 	var seen []int64
 	_, err := x.open(k, verbsOf("write", "read"), func(c call) (in ordered.VersionIn, out ordered.VersionOut, err error) {
-		if in.Write = c.Invoke.F == "write"; in.Write {
+		in.Write = c.Invoke.F == "write"
+		if in.Write {
 			content := c.in
 			if version, val, pair := history.SplitPair(c.in); pair && jsonvalue.IsNull(version) {
 				content = val
@@ -104,14 +107,16 @@ func openVersions(k *keyCalls) (problem, error) {
 		switch version, val, pair := history.SplitPair(c.out); {
 		case c.crashed():
 		case !in.Write && (jsonvalue.IsNull(c.out) || pair && jsonvalue.IsNull(version)):
-			if out = initial; !jsonvalue.IsNull(val) && values.NumberOf(val) != initial.V {
+			out = initial
+			if !jsonvalue.IsNull(val) && values.NumberOf(val) != initial.V {
 				err = c.resultError("[version, value]; only the initial value has no version")
 			}
 		case !pair:
 			err = c.resultError("[version, value]")
 		default:
 			out.Version, err = parseNumber(version, c.resultError, "[version, value] with "+aNumber+" for a version")
-			if out.V = values.NumberOf(val); !in.Write {
+			out.V = values.NumberOf(val)
+			if !in.Write {
 				seen = append(seen, out.Version)
 			} else if err == nil && out.V != in.V {
 				err = c.resultError("a version with the value that was written")

@@ -304,7 +304,8 @@ func (t *registerDescriber) valueZones() (order []*zone) {
 		if z == nil {
 			continue
 		}
-		if z.ops++; z.ops == 1 || o.ret < z.first.ret {
+		z.ops++
+		if z.ops == 1 || o.ret < z.first.ret {
 			z.first = o
 		}
 		if z.ops == 1 || o.call > z.last.call {

@@ -112,7 +112,8 @@ func (l *linear) result(stop *atomic.Bool, h *history.History, t *history.Table,
 		res.Notes = append(res.Notes, failedcas.Rule(l.o.FailedCAS).Notes(h)...)
 	}
 	var err error
-	if res.Data, err = json.Marshal(d); err != nil {
+	res.Data, err = json.Marshal(d)
+	if err != nil {
 		return res, errors.Join(errors.New("encode figures"), err)
 	}
 	return res, nil

@@ -164,7 +164,8 @@ func (s *shrinker[S, In, Out]) runSafely(shrink func()) {
 
 // shrinkCandidate removes operations while the candidate stays illegal.
 func (s *shrinker[S, In, Out]) shrinkCandidate(keep []bool) {
-	if keep = s.minimize(keep); s.restoreRelaxed(keep) {
+	keep = s.minimize(keep)
+	if s.restoreRelaxed(keep) {
 		keep = s.minimize(keep)
 	}
 	if s.relaxKept(spec.Kept(keep)) {
@@ -179,7 +180,8 @@ func (s *shrinker[S, In, Out]) shrinkCandidate(keep []bool) {
 func (s *shrinker[S, In, Out]) minimize(keep []bool) []bool {
 	for parts, next := 2, 0; !s.budget.Stopped(); {
 		loose := slices.DeleteFunc(spec.Kept(keep), func(i int32) bool { return s.fixed[i] || s.ops[i].Return == s.culprit })
-		if parts = min(parts, len(loose)); next == len(loose) {
+		parts = min(parts, len(loose))
+		if next == len(loose) {
 			break
 		} else if next == parts {
 			parts, next = min(2*parts, len(loose)), 0
@@ -188,7 +190,8 @@ func (s *shrinker[S, In, Out]) minimize(keep []bool) []bool {
 		for _, i := range loose[next*len(loose)/parts : (next+1)*len(loose)/parts] {
 			try[i] = false
 		}
-		if next++; s.illegalPart(spec.Supported(try, s.needs)) {
+		next++
+		if s.illegalPart(spec.Supported(try, s.needs)) {
 			keep, parts, next = try, max(parts-1, 2), 0
 		}
 	}
@@ -263,7 +266,8 @@ func (s *shrinker[S, In, Out]) smallStart() []bool {
 		for _, i := range last {
 			keep[i] = true
 		}
-		if spec.AddNeeded(keep, s.needs); s.illegalPart(spec.Kept(keep)) {
+		spec.AddNeeded(keep, s.needs)
+		if s.illegalPart(spec.Kept(keep)) {
 			return keep
 		}
 	}
@@ -285,7 +289,8 @@ func (s *shrinker[S, In, Out]) restoreRelaxed(keep []bool) (some bool) {
 		}
 		now := s.ops[i]
 		s.ops[i] = s.full[i]
-		if s.computeNeeds(); s.isUnsupported(i, keep) || !s.illegalPart(kept) {
+		s.computeNeeds()
+		if s.isUnsupported(i, keep) || !s.illegalPart(kept) {
 			s.ops[i] = now
 		} else {
 			some = true
@@ -312,7 +317,8 @@ func (s *shrinker[S, In, Out]) isUnsupported(i int32, keep []bool) bool {
 func (s *shrinker[S, In, Out]) relaxKept(kept []int32) (some bool) {
 	for _, i := range kept {
 		was, can := s.ops[i], false
-		if s.ops[i], can = s.x.relaxed(was); can && s.illegalPart(kept) {
+		s.ops[i], can = s.x.relaxed(was)
+		if can && s.illegalPart(kept) {
 			some = true
 		} else {
 			s.ops[i] = was

@@ -100,7 +100,8 @@ func openRegisters(k *keyCalls) (problem, error) {
 		case s.Verb == objects.AppendToKey:
 			return nil, c.argumentError("reads and writes only")
 		case s.Verb == objects.WriteKey:
-			if s.Value = n; n == initial[s.Key] {
+			s.Value = n
+			if n == initial[s.Key] {
 				s.Value = objects.Empty
 			}
 		case n == 0 && k.nilSaysNothing():
@@ -128,7 +129,8 @@ func openSteps(k *keyCalls, keys *jsonvalue.Names, decode func(call, *objects.St
 		}
 		in, out = make([]objects.Step, len(asked)), make(objects.Lists, len(asked))
 		for n := 0; n < len(asked) && err == nil; n++ {
-			if in[n] = (objects.Step{Verb: asked[n].verb, Key: keys.NumberOf(asked[n].key)}); in[n].Verb != objects.ReadKey {
+			in[n] = (objects.Step{Verb: asked[n].verb, Key: keys.NumberOf(asked[n].key)})
+			if in[n].Verb != objects.ReadKey {
 				_, err = decode(c, &in[n], asked[n].value)
 			} else if saw != nil {
 				out[n], err = decode(c, &in[n], saw[n].value)

@@ -101,8 +101,10 @@ func parseEvent(t *testing.T, index int, f []string) history.Event {
 	e := history.Event{Index: index, Time: time.Duration(ms * 1e6), F: f[3], Value: raw("null")}
 	who, node, _ := strings.Cut(f[1], "@")
 	e.Node = node
-	if e.Process = history.Nemesis; who != "nemesis" {
-		if e.Process, err = strconv.Atoi(who); err != nil {
+	e.Process = history.Nemesis
+	if who != "nemesis" {
+		e.Process, err = strconv.Atoi(who)
+		if err != nil {
 			t.Fatal(f, err)
 		}
 	}

@@ -81,7 +81,8 @@ func (x *object[S, In, Out]) buildWitnesses(d decision, sc *timeline, b spec.Bud
 			known = min(known, s.culprit)
 		}
 	}
-	if b.Steps = probeSteps; len(out) == 0 {
+	b.Steps = probeSteps
+	if len(out) == 0 {
 		s := x.fromHistory(func(o *spec.Op[In, Out]) bool { // see spec.Finding
 			return len(d.conflicts) > 0 || d.frontier == spec.Never || o.Call <= d.frontier && o.Return > d.frontier
 		}, b)
@@ -118,7 +119,8 @@ func (s *shrinker[S, In, Out]) earliestWitness(sc *timeline) *witness {
 			}
 		}
 	}
-	if s.runSafely(s.shrinkWithExcuses); !s.shrunk {
+	s.runSafely(s.shrinkWithExcuses)
+	if !s.shrunk {
 		return nil
 	}
 	return s.x.buildWitness(s, sc)
@@ -141,7 +143,8 @@ func markCascades(ws []*witness) {
 // findCulprit finds the completion that made a small witness illegal.
 func (s *shrinker[S, In, Out]) findCulprit() {
 	for _, i := range spec.NewTimeline(s.ops, ranks.Upto(len(s.ops))).Returns {
-		if s.culprit = s.ops[i].Return; s.illegal(s.x.until(s.ops, s.culprit)) {
+		s.culprit = s.ops[i].Return
+		if s.illegal(s.x.until(s.ops, s.culprit)) {
 			return
 		}
 	}

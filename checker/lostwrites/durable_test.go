@@ -109,7 +109,8 @@ func assignNodes[In, Out any](r *rand.Rand, ops []spec.Op[In, Out], answer func(
 	end := int64(0)
 	for _, o := range ops {
 		out = append(out, op[In, Out]{o, nodes[r.IntN(3)]})
-		if end = max(end, o.Call); !o.Crashed {
+		end = max(end, o.Call)
+		if !o.Crashed {
 			end = max(end, o.Return)
 		}
 	}
@@ -230,7 +231,8 @@ func TestRegisterTwin(t *testing.T) {
 			t.Fatalf("history %d: got %+v, want %+v:\n%s fault %v\n%+v", i, got, want, show(ops), fault, rep.Found)
 		}
 		if spectest.Brute(registers.Model, plain(ops)) {
-			if legal++; got.any() {
+			legal++
+			if got.any() {
 				t.Fatalf("history %d is linearizable, but %+v:\n%s%+v", i, got, show(ops), rep.Found)
 			}
 		}

@@ -125,7 +125,8 @@ func TestPlantedLosses(t *testing.T) {
 			wrote := o.In.Verb != register.Read
 			switch {
 			case wrote && (old < 0 || i < from):
-				if old = o.In.A; o.In.Verb == register.CAS {
+				old = o.In.A
+				if o.In.Verb == register.CAS {
 					old = o.In.B
 				}
 				lost = 0

@@ -56,8 +56,11 @@ func (k *registerMeter) findLost() {
 			k.count(lost, &v.write, func() (string, []int32) { return k.describeFinalReads(reads, finals) })
 		} else if cas := line.ignoring(v); cas != nil {
 			k.count(lost, &v.write, func() (string, []int32) { return k.describeLineage(cas, finals[0]) })
-		} else if isLost = false; !returned[v.value] && older > 0 || k.wasMissed(v) {
-			k.count(lost, &v.write, nil)
+		} else {
+			isLost = false
+			if !returned[v.value] && older > 0 || k.wasMissed(v) {
+				k.count(lost, &v.write, nil)
+			}
 		}
 		k.countAcknowledged(&v.write, v.last >= 0, isLost)
 	}
@@ -127,7 +130,8 @@ func (k *registerMeter) prepareMissed() {
 	for i, l := range slices.Backward(k.observations) {
 		s.end[i], s.replaced[i] = s.end[i+1], s.replaced[i+1]
 		if v := &k.versions[l.Value]; v.IsSingle() && v.Call <= l.End {
-			if s.end[i] = min(s.end[i], l.End); l.CAS {
+			s.end[i] = min(s.end[i], l.End)
+			if l.CAS {
 				s.replaced[i] = min(s.replaced[i], v.VisibleAt)
 			}
 		}

@@ -91,7 +91,8 @@ func (m *meter) endOf(reads []int32) (end finalread.End, last finalread.Moment) 
 		e := m.call(op).Invoke
 		all[i] = finalread.Read{Node: e.Node, Process: e.Process, Begun: finalread.MomentOf(e)}
 	}
-	if end = finalread.EndOf(all, m.quiet, m.readable); len(end.Finals) == 0 {
+	end = finalread.EndOf(all, m.quiet, m.readable)
+	if len(end.Finals) == 0 {
 		return end, finalread.Moment{At: never}
 	}
 	return end, all[end.Finals[len(end.Finals)-1]].Begun
@@ -100,7 +101,8 @@ func (m *meter) endOf(reads []int32) (end finalread.End, last finalread.Moment) 
 // countAcknowledged counts an acknowledged write, after it was decided whether it is lost.
 func (m *meter) countAcknowledged(w *write, seen, isLost bool) {
 	g, event := &w.place.Figures, m.call(w.op).Invoke.Index
-	if g.Acknowledged++; seen {
+	g.Acknowledged++
+	if seen {
 		g.Seen++
 	}
 	if isLost {
@@ -112,7 +114,8 @@ func (m *meter) countAcknowledged(w *write, seen, isLost bool) {
 
 // countKey counts a key that has acknowledged writes.
 func (m *meter) countKey(endIsKnown bool) {
-	if m.r.Keys++; !endIsKnown {
+	m.r.Keys++
+	if !endIsKnown {
 		m.r.Unsettled++
 	}
 }
@@ -164,7 +167,8 @@ func (m *meter) describe(k kind, w *write, why witness) Finding {
 			continue
 		}
 		p := m.call(op)
-		if f.Events = append(f.Events, p.Invoke.Index); p.Complete != nil {
+		f.Events = append(f.Events, p.Invoke.Index)
+		if p.Complete != nil {
 			f.Events = append(f.Events, p.Complete.Index)
 		}
 	}

@@ -47,7 +47,8 @@ func (k *registerMeter) measure() {
 	}
 	for _, w := range r.Writes {
 		v := &k.versions[w.Value]
-		if k.addUpdate(&v.write, w.Op); v.ack == never {
+		k.addUpdate(&v.write, w.Op)
+		if v.ack == never {
 			v.at = v.VisibleAt
 		}
 		if v.From >= 0 && v.IsSingle() { // a crashed cas took effect if its value was returned or found

@@ -37,15 +37,19 @@ func (k *registerMeter) findReturnedIn(observations []observation, certain bool)
 		s := &k.versions[l.Value].seen
 		if s.last == nil {
 			*s = seenTimes{l.End, l}
-		} else if s.first = min(s.first, l.End); l.Begin > s.last.Begin {
-			s.last = l
+		} else {
+			s.first = min(s.first, l.End)
+			if l.Begin > s.last.Begin {
+				s.last = l
+			}
 		}
 	}
 	k.findNewer(observations)
 	for _, l := range observations {
 		v := &k.versions[l.Value]
 		first, again := v.seen.first, v.seen.last
-		if v.seen.last = nil; again == nil || !v.IsSingle() {
+		v.seen.last = nil
+		if again == nil || !v.IsSingle() {
 			continue
 		}
 		i := sort.Search(len(k.newer), func(i int) bool { return v.OlderThan(&k.versions[k.newer[i].Value].Version) })
@@ -89,7 +93,8 @@ func otherBetween(observations []observation, after time.Duration, again *observ
 		if l.Value == again.Value || l.End > limit {
 			continue
 		}
-		if other, limit = l, l.End; l.Begin == l.End {
+		other, limit = l, l.End
+		if l.Begin == l.End {
 			break
 		}
 	}

@@ -105,7 +105,8 @@ func (b *setMeter) findDuplicated() {
 		r.has = slices.DeleteFunc(r.has, func(n int32) bool {
 			e := &b.elements[n]
 			again := e.last == r
-			if e.first, e.last, e.seen = cmp.Or(e.first, r), r, finalread.Later(e.seen, returned); again {
+			e.first, e.last, e.seen = cmp.Or(e.first, r), r, finalread.Later(e.seen, returned)
+			if again {
 				b.count(duplicated, &e.write, func() (string, []int32) {
 					return fmt.Sprintf("element %s is more than once in the read of %s", b.names.Text(n), b.describeRead(r)), []int32{e.first.op, r.op}
 				})
@@ -195,7 +196,8 @@ func (b *setMeter) watchElements(reads []*reading, certain bool) {
 		missed := sort.Search(len(watched), func(i int) bool { return seen[watched[i]].first.end >= r.begin })
 		for _, n := range r.has {
 			s := &seen[n]
-			switch s.last = r; {
+			s.last = r
+			switch {
 			case s.first == nil:
 				s.first, watched = r, append(watched, n)
 			case s.without == nil && s.first.end < r.begin:

@@ -169,7 +169,8 @@ func TestSetTwin(t *testing.T) {
 			t.Fatalf("history %d: got %+v, want %+v:\n%s fault %v\n%+v", i, got, want, show(ops), fault, rep.Found)
 		}
 		if spectest.Brute(sets.Model, plain(ops)) {
-			if legal++; got.any() {
+			legal++
+			if got.any() {
 				t.Fatalf("history %d is linearizable, but %+v:\n%s%+v", i, got, show(ops), rep.Found)
 			}
 		}

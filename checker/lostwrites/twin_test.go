@@ -102,7 +102,8 @@ func (o *twin) finalValues() (values []int32, known bool) {
 		if x.Crashed || x.In.Verb != register.Read || x.Call <= o.quiet {
 			continue
 		}
-		if o.lastBegun = max(o.lastBegun, x.Call); x.node == "" {
+		o.lastBegun = max(o.lastBegun, x.Call)
+		if x.node == "" {
 			values = append(values, x.Out.V)
 		} else if y, ok := last[x.node]; !ok || y.Call <= x.Call {
 			last[x.node] = x
@@ -211,7 +212,8 @@ func registerTwin(ops []regOp, healed int64) (f figures) {
 		v, wrote := o.writes(i)
 		if wrote {
 			values[v] = true
-			if o.quiet = max(o.quiet, x.Call); !x.Crashed {
+			o.quiet = max(o.quiet, x.Call)
+			if !x.Crashed {
 				o.quiet = max(o.quiet, x.Return)
 			}
 		}

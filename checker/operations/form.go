@@ -87,7 +87,8 @@ func Parse(text string) Form {
 func parseEntry(text string) Entry {
 	var e Entry
 	text, e.writtenAs, _ = strings.Cut(text, " as ")
-	if text, e.needed = strings.CutPrefix(text, "!"); strings.HasPrefix(text, "[") {
+	text, e.needed = strings.CutPrefix(text, "!")
+	if strings.HasPrefix(text, "[") {
 		e.step = true
 		text = strings.TrimSuffix(text[1:], "]")
 	}

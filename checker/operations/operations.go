@@ -220,7 +220,8 @@ func opensTwice(v json.RawMessage) bool {
 func (s *Survey) AddStep(name string, event *history.Event, value Shape, answer bool) {
 	o := findOrAdd(&s.Steps, name, event)
 	o.Step = true
-	if o.Args |= value; answer {
+	o.Args |= value
+	if answer {
 		o.Answers |= value
 	}
 }

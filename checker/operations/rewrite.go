@@ -84,7 +84,8 @@ func replaceOp(h *history.History, name, to string, keyed, answers bool, change 
 			continue
 		}
 		key, v, pair := history.SplitPair(e.Value)
-		if pair = pair && keyed; !pair {
+		pair = pair && keyed
+		if !pair {
 			v = e.Value
 		}
 		if e.Kind == history.Invoke {
@@ -92,7 +93,8 @@ func replaceOp(h *history.History, name, to string, keyed, answers bool, change 
 		} else if answers || to != "write" && (jsonvalue.IsNull(v) || string(v) != asked[e.Process]) {
 			continue
 		}
-		if e.Value = change(v); pair {
+		e.Value = change(v)
+		if pair {
 			e.Value = makePair(key, e.Value)
 		}
 	}

@@ -242,7 +242,8 @@ func (l *ledger) findDuplicate(n int32) {
 	if second == nil {
 		return
 	}
-	if l.d.Duplicated++; l.o.Once {
+	l.d.Duplicated++
+	if l.o.Once {
 		l.found.Add("duplicated", func() string {
 			return fmt.Sprintf("element %s of key %s was acknowledged by %s, but %s %s", l.names.Text(n), it.key.name, describeEvent(it.done.Complete), what, describeEvent(second.Complete))
 		}, it.first.Invoke, it.first.Complete, it.done.Invoke, it.done.Complete, second.Invoke, second.Complete)

@@ -150,7 +150,8 @@ func (c *check) addEnqueue(p history.Pair, e *element) {
 
 func (c *check) addDelivery(p history.Pair, v json.RawMessage) {
 	e := c.elementOf(v)
-	if e.out++; e.out == 1 {
+	e.out++
+	if e.out == 1 {
 		e.first = p
 	}
 	e.last = p

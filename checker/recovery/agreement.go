@@ -85,7 +85,8 @@ func (k *keyCalls) agreementOf(reads []span, nodes []string) agreement {
 		if !known {
 			continue
 		}
-		if a.settled = append(a.settled, s); len(a.settled) == 1 || s.end > a.latest.end {
+		a.settled = append(a.settled, s)
+		if len(a.settled) == 1 || s.end > a.latest.end {
 			a.latest = s.answer
 		}
 		a.differ = a.differ || s.value != a.settled[0].value

@@ -90,7 +90,8 @@ func (r *Convergence) measureKey(k *keyCalls, nodes []string, quiet time.Duratio
 	a := k.agreementOf(k.readsFrom(quiet), nodes)
 	switch {
 	case a.differ:
-		if r.Diverged++; len(r.Divergences) < maxDivergences {
+		r.Diverged++
+		if len(r.Divergences) < maxDivergences {
 			d := Divergence{Key: k.Keys[k.key]}
 			for _, s := range a.settled {
 				d.Nodes = append(d.Nodes, NodeValue{s.node, a.names.Text(s.value), s.last})

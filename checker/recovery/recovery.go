@@ -300,7 +300,8 @@ func (f *Fault) measureAnswers(r *Row, calls []*call) {
 			if !has(c) {
 				continue
 			}
-			if asked++; c.answered {
+			asked++
+			if c.answered {
 				return f.momentOf(c)
 			}
 		}
@@ -325,7 +326,8 @@ func (f *Fault) measureErrors(r *Row, calls []*call, o Options) {
 			r.Errors++
 			continue
 		}
-		if run++; run < o.Run {
+		run++
+		if run < o.Run {
 			continue
 		}
 		r.Steady = f.momentOf(calls[last+1])
@@ -369,10 +371,12 @@ func (f *Fault) measureLatency(r *Row, before, after []*call, o Options) {
 		if within[at] {
 			good--
 		}
-		if within[at] = c.latency <= limit; within[at] {
+		within[at] = c.latency <= limit
+		if within[at] {
 			good++
 		}
-		if n++; n >= o.Window && 2*good >= o.Window {
+		n++
+		if n >= o.Window && 2*good >= o.Window {
 			window := after[i+1-o.Window : i+1]
 			r.Latency = f.momentOf(window[slices.IndexFunc(window, func(c *call) bool { return c.latency <= limit })])
 			return

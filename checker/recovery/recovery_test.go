@@ -245,7 +245,8 @@ func replicasTwin(calls []call, f fault, until time.Duration) (out struct {
 		if c.begin >= f.begin {
 			out.Keys = 1
 		}
-		if quiet = max(quiet, c.begin); c.kind == history.OK {
+		quiet = max(quiet, c.begin)
+		if c.kind == history.OK {
 			quiet = max(quiet, c.end)
 		}
 	}

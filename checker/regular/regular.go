@@ -95,7 +95,8 @@ func (regular) Check(ctx context.Context, h *history.History) (checker.Result, e
 		if p.F() != "read" || p.Outcome() != history.OK {
 			continue
 		}
-		if reads++; reads%1024 == 0 && ctx.Err() != nil {
+		reads++
+		if reads%1024 == 0 && ctx.Err() != nil {
 			return checker.Result{}, ctx.Err()
 		}
 		w, next := writes[names.NumberOf(p.Complete.Value)], newest(p.Invoke.Time)

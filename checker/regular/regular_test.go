@@ -37,7 +37,8 @@ func historyOf(ops []op, keyed bool) *history.History {
 			e.F, e.Value = "write", text(o.v)
 		}
 		h.Events = append(h.Events, e)
-		if e.Time, e.Kind, e.Value = time.Duration(o.end), history.OK, text(o.v); o.end >= 0 {
+		e.Time, e.Kind, e.Value = time.Duration(o.end), history.OK, text(o.v)
+		if o.end >= 0 {
 			h.Events = append(h.Events, e)
 		}
 	}

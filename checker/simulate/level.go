@@ -210,7 +210,8 @@ func (d *database) tryCommit(a *attempt) bool {
 	at := d.lastCommit() + 1
 	d.needs = append(d.needs, d.requiredView(a))
 	d.addVersions(a.mops, at)
-	switch a.known = a.known.joinViews(a.view); {
+	a.known = a.known.joinViews(a.view)
+	switch {
 	case d.view == prefixes:
 		a.known = a.known.joinViews(view{prefix: at})
 	case d.session:

@@ -250,13 +250,15 @@ const maxWaits = 4
 
 func (s *simulation) operate(c *client) {
 	if !s.db.runOp(&c.attempt, c.mop) {
-		if c.tries++; c.tries > maxWaits {
+		c.tries++
+		if c.tries > maxWaits {
 			s.db.lockTable.removeWrites(&s.db.store, &c.attempt)
 			c.step, c.ending = complete, aborted
 		}
 		return
 	}
-	if c.mop++; c.mop == len(c.mops) {
+	c.mop++
+	if c.mop == len(c.mops) {
 		c.step = commit
 	}
 }
@@ -277,7 +279,8 @@ func (s *simulation) commitOrRetry(c *client) {
 		return
 	}
 	c.fresh, c.step = true, begin
-	if c.tries++; c.tries <= maxWaits {
+	c.tries++
+	if c.tries <= maxWaits {
 		return
 	}
 	s.db.chooseView(&c.attempt)

@@ -59,16 +59,21 @@ func (s *store) fillRead(mops []Mop, i int, v view) {
 	m := &mops[i]
 	it := s.itemOf(m.Key)
 	end := it.versionIn(v).end
-	if m.saw, m.own = end, false; s.lists {
+	m.saw, m.own = end, false
+	if s.lists {
 		m.List = it.values[:end:end] // an append copies it
-	} else if m.Value = 0; end > 0 {
-		m.Value = it.values[end-1]
+	} else {
+		m.Value = 0
+		if end > 0 {
+			m.Value = it.values[end-1]
+		}
 	}
 	for _, w := range mops[:i] {
 		if !w.Write || w.Key != m.Key {
 			continue
 		}
-		if m.own = true; s.lists {
+		m.own = true
+		if s.lists {
 			m.List = append(m.List, w.Value)
 		} else {
 			m.Value = w.Value

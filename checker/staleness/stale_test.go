@@ -81,7 +81,8 @@ func linearizable(ops []op, earlier time.Duration) bool {
 		x := register.Op{Call: int64(o.begin), Return: int64(o.end)}
 		if o.write {
 			x.In = register.In{Verb: register.Write, A: int32(o.v)}
-			if x.Crashed = o.end < 0; x.Crashed {
+			x.Crashed = o.end < 0
+			if x.Crashed {
 				x.Return = spec.Never
 			}
 		} else {

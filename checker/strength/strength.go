@@ -98,20 +98,23 @@ func countCalls(h *history.History, pairs []history.Pair) figures {
 	s := figures{byF: map[string]outcomes{}}
 	var lastHeal time.Duration
 	for _, w := range history.Windows(h) {
-		if s.windows++; w.Healed {
+		s.windows++
+		if w.Healed {
 			s.healed++
 		}
 		lastHeal = max(lastHeal, w.End)
 	}
 	for _, p := range pairs {
 		n := s.byF[p.F()]
-		switch n.asked++; p.Outcome() {
+		n.asked++
+		switch p.Outcome() {
 		case history.Fail:
 			n.notOffered = n.notOffered || p.Complete.NotOffered()
 		case history.Info:
 			n.unknown++
 		case history.OK:
-			if s.ok, n.ok = s.ok+1, n.ok+1; p.Invoke != nil && p.Invoke.Time >= lastHeal {
+			s.ok, n.ok = s.ok+1, n.ok+1
+			if p.Invoke != nil && p.Invoke.Time >= lastHeal {
 				s.afterHeal++
 			}
 		}
@@ -139,13 +142,15 @@ func (s *figures) countOverlaps(h *history.History) {
 			step = 1
 		}
 		running += step
-		switch s.most = max(s.most, running); {
+		s.most = max(s.most, running)
+		switch {
 		case e.F != "read":
 			writing, begun = writing+step, begun+max(step, 0)
 		case e.Kind == history.Invoke:
 			ended[e.Process] = begun - writing
 		case e.Kind == history.OK:
-			if s.reads++; ended[e.Process] == begun {
+			s.reads++
+			if ended[e.Process] == begun {
 				s.quiet++
 			}
 		}

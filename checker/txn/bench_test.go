@@ -85,7 +85,8 @@ func benchmark(b *testing.B, read bool) {
 			}
 			for b.Loop() {
 				if read {
-					if l, err = txnlog.Open(path); err != nil {
+					l, err = txnlog.Open(path)
+					if err != nil {
 						b.Fatal(err)
 					}
 				}

@@ -101,7 +101,8 @@ const maxCyclesOfKind = 16
 func (o *Outcome) addCycles(c graph.Cycles, found *infer.Inference, l *txnlog.Log) {
 	for _, cycle := range c.Found {
 		cycle.Kind = certainKind(cycle, l)
-		if o.Counts[cycle.Kind]++; o.Counts[cycle.Kind] > maxCyclesOfKind {
+		o.Counts[cycle.Kind]++
+		if o.Counts[cycle.Kind] > maxCyclesOfKind {
 			continue
 		}
 		o.Anomalies = append(o.Anomalies, infer.Anomaly{Kind: cycle.Kind, Cycle: provenCycle(cycle.Steps, found, l)})

@@ -210,7 +210,8 @@ func (c *Isolation) buildResult(l *txnlog.Log, o *Outcome, teller *explain.Expla
 		}
 	}
 	var err error
-	if res.Data, err = json.Marshal(f); err != nil {
+	res.Data, err = json.Marshal(f)
+	if err != nil {
 		return res, fmt.Errorf("encode figures: %w", err)
 	}
 	return res, nil

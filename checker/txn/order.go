@@ -76,7 +76,8 @@ func mayHaveCycle(l *txnlog.Log, d infer.Dependencies) bool {
 	for _, v := range order {
 		if int(v) < len(l.Txns) {
 			t := &l.Txns[v]
-			if invoked[v] = max(invoked[v], t.Invoke); t.Outcome == txnlog.OK && t.Complete < invoked[v] {
+			invoked[v] = max(invoked[v], t.Invoke)
+			if t.Outcome == txnlog.OK && t.Complete < invoked[v] {
 				return true
 			}
 		}

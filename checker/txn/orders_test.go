@@ -141,7 +141,8 @@ func TestGivenOrders(t *testing.T) {
 			}
 		}
 	}
-	if t.Logf("%d of %d valid", valid, 2*count); valid < count/20 {
+	t.Logf("%d of %d valid", valid, 2*count)
+	if valid < count/20 {
 		t.Error("too few histories are valid")
 	}
 }

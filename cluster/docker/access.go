@@ -75,7 +75,8 @@ func (c *Cluster) joinForeignNetwork(ctx context.Context, name string) error {
 	if err == nil && self.NetworkSettings.Networks[name] == nil {
 		labels := c.labels(nil)
 		labels[labelTarget], labels[labelJoined] = self.ID, name
-		if _, err = c.e.api.VolumeCreate(ctx, volume.CreateOptions{Name: c.resourceName("network", "debt"), Labels: labels}); err == nil {
+		_, err = c.e.api.VolumeCreate(ctx, volume.CreateOptions{Name: c.resourceName("network", "debt"), Labels: labels})
+		if err == nil {
 			err = c.e.api.NetworkConnect(ctx, name, self.ID, nil)
 		}
 		if err == nil {

@@ -79,7 +79,8 @@ func (k *Clocks) Skew(ctx context.Context, node string, s cluster.Skew) error {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.want[node] = c; s == (cluster.Skew{}) {
+	k.want[node] = c
+	if s == (cluster.Skew{}) {
 		delete(k.want, node)
 	}
 	if err := k.c.host.takeLapse(); err != nil {

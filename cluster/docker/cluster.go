@@ -220,7 +220,8 @@ func (c *Cluster) bringUp(ctx context.Context, holder string, v6 bool) error {
 	}
 	c.network, c.links.Gateways = id, plan.gateways(v6)
 	if c.e.access.self != "" {
-		if c.links.Gateways, err = c.joinNetwork(ctx, plan, v6); err != nil {
+		c.links.Gateways, err = c.joinNetwork(ctx, plan, v6)
+		if err != nil {
 			return fmt.Errorf("join the nodes' network from the container of this process: %w", err)
 		}
 	}

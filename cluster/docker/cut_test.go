@@ -177,7 +177,8 @@ func TestHoldDelivers(t *testing.T) {
 func ask(conn net.Conn, addr string) (net.Conn, error) {
 	if conn == nil {
 		var err error
-		if conn, err = net.DialTimeout("tcp", addr, time.Second); err != nil {
+		conn, err = net.DialTimeout("tcp", addr, time.Second)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -282,7 +283,8 @@ func TestCompose(t *testing.T) {
 		return nil
 	})
 	bring(t, c, slow)
-	if seen, err = c.Net.Volley(t.Context(), link("n1>n2"), 200); err != nil {
+	seen, err = c.Net.Volley(t.Context(), link("n1>n2"), 200)
+	if err != nil {
 		t.Fatal(err)
 	}
 	bring(t, c, cluster.LinkState{})

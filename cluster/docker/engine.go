@@ -76,7 +76,8 @@ func Connect(ctx context.Context, log *slog.Logger) (*Engine, error) {
 	opts := []client.Opt{client.FromEnv, client.WithAPIVersionNegotiation()}
 	var ssh *tunnel
 	if strings.HasPrefix(host, "ssh://") {
-		if ssh, err = openTunnel(ctx, host); err != nil {
+		ssh, err = openTunnel(ctx, host)
+		if err != nil {
 			return nil, &Error{
 				Doing: "reach the Docker engine at " + host, Err: err,
 				Advice: "see that ssh connects to this machine without a question, and that the user there may use Docker",

@@ -166,7 +166,8 @@ func buildContext(img Image) (ref string, archive []byte, err error) {
 	base := ""
 	if img.Base != nil {
 		below, _ := applyUserImage(*img.Base)
-		if base, _, err = buildContext(below); err != nil {
+		base, _, err = buildContext(below)
+		if err != nil {
 			return "", nil, err
 		}
 		base += below.Ref
@@ -251,7 +252,8 @@ func (e *Engine) buildWithBase(ctx context.Context, img Image, ref string, archi
 		args["VERSION"] = &img.Version
 	}
 	if img.Roots {
-		if archive, err = addCertificates(archive); err != nil {
+		archive, err = addCertificates(archive)
+		if err != nil {
 			return err
 		}
 	}
@@ -336,7 +338,8 @@ func readProgress(r io.Reader, step func(at string)) error {
 			continue
 		}
 		for l := range strings.Lines(colors.ReplaceAllString(m.Stream+m.Status, "")) {
-			if l = strings.TrimSpace(l); l != "" && !strings.HasPrefix(l, "--->") && !strings.HasPrefix(l, "Removing intermediate") {
+			l = strings.TrimSpace(l)
+			if l != "" && !strings.HasPrefix(l, "--->") && !strings.HasPrefix(l, "Removing intermediate") {
 				lines = append(lines, l)
 			}
 		}

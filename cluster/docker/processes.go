@@ -210,7 +210,8 @@ func (p *Processes) signal(ctx context.Context, node, verb, request string) erro
 	if err != nil {
 		return err
 	}
-	if p.c.e.api.want(id, wantFrozen); request == onhost.VerbContinue {
+	p.c.e.api.want(id, wantFrozen)
+	if request == onhost.VerbContinue {
 		defer p.c.e.api.want(id, wantRunning)
 	}
 	if err := p.c.host.call(ctx, request, onhost.Container{Container: id}, nil); err != nil {
@@ -227,7 +228,8 @@ func (p *Processes) State(ctx context.Context, node string) (cluster.State, erro
 	}
 	s, err := p.c.e.state(ctx, id)
 	if cerrdefs.IsNotFound(err) {
-		if s, id, err = p.replacementState(ctx, node); errors.Is(err, errRemoved) {
+		s, id, err = p.replacementState(ctx, node)
+		if errors.Is(err, errRemoved) {
 			return cluster.Gone, nil
 		}
 	}

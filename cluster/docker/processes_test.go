@@ -129,7 +129,8 @@ func TestProcesses(t *testing.T) {
 	if err := c.SaveLogFiles(ctx, []string{"/etc/passwd"}, dir); err != nil {
 		t.Error(err)
 	}
-	if log, err = os.ReadFile(filepath.Join(dir, "n1", "file-passwd.log")); err != nil || !strings.HasPrefix(string(log), "root:") {
+	log, err = os.ReadFile(filepath.Join(dir, "n1", "file-passwd.log"))
+	if err != nil || !strings.HasPrefix(string(log), "root:") {
 		t.Errorf("file of n1: %q, %v", log, err)
 	}
 }

@@ -52,7 +52,8 @@ func (e *Engine) findProgram(ctx context.Context) (program, error) {
 	file := os.Getenv(envAgent)
 	if file == "" {
 		var err error
-		if file, err = e.ownProgram(ctx); err != nil {
+		file, err = e.ownProgram(ctx)
+		if err != nil {
 			return program{}, &Error{
 				Doing: "find a program for the agents", Err: err,
 				Advice: "set " + envAgent + " to a capstan built for the engine: CGO_ENABLED=0 GOOS=linux go build ./cmd/capstan",
@@ -63,7 +64,8 @@ func (e *Engine) findProgram(ctx context.Context) (program, error) {
 	if err != nil {
 		return program{}, fmt.Errorf("prepare the agent's program %s: %w", file, err)
 	}
-	if p.local = file; runtime.GOOS != "linux" {
+	p.local = file
+	if runtime.GOOS != "linux" {
 		p.local = ""
 		if info, known := debug.ReadBuildInfo(); known && path.Base(info.Path) == "capstan" {
 			p.local, err = os.Executable()

@@ -182,7 +182,8 @@ func (e *Engine) endAgent(ctx context.Context, id string) error {
 	if err := e.api.ContainerStop(ctx, id, container.StopOptions{Timeout: &seconds}); err != nil {
 		return err
 	}
-	if now, err = e.api.ContainerInspect(ctx, id); err == nil && now.State.ExitCode != 0 {
+	now, err = e.api.ContainerInspect(ctx, id)
+	if err == nil && now.State.ExitCode != 0 {
 		err = fmt.Errorf("it could not undo everything: exit code %d", now.State.ExitCode)
 	}
 	return err

@@ -33,7 +33,8 @@ func ServeAgent(kind string, in io.Reader, out, log io.Writer) error {
 	switch kind {
 	case "thaw": // on the machine of the harness, see thawAgent
 		var err error
-		if part, err = newThawPart(stop); err != nil {
+		part, err = newThawPart(stop)
+		if err != nil {
 			return fmt.Errorf("serve as agent: %w", err)
 		}
 		out, linger = stdcopy.NewStdWriter(out, stdcopy.Stdout), 0 // as the engine sends the output of a container

@@ -128,10 +128,12 @@ func (e *Engine) removeLabelled(ctx context.Context, label string) (Removed, err
 // takeInventory lists everything with this label.
 func (e *Engine) takeInventory(ctx context.Context, label string) (inv inventory, err error) {
 	f := filters.NewArgs(filters.Arg("label", label))
-	if inv.containers, err = e.api.ContainerList(ctx, container.ListOptions{All: true, Filters: f}); err != nil {
+	inv.containers, err = e.api.ContainerList(ctx, container.ListOptions{All: true, Filters: f})
+	if err != nil {
 		return inv, fmt.Errorf("list our containers: %w", err)
 	}
-	if inv.networks, err = e.api.NetworkList(ctx, network.ListOptions{Filters: f}); err != nil {
+	inv.networks, err = e.api.NetworkList(ctx, network.ListOptions{Filters: f})
+	if err != nil {
 		return inv, fmt.Errorf("list our networks: %w", err)
 	}
 	vols, err := e.api.VolumeList(ctx, volume.ListOptions{Filters: f})

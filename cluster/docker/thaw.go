@@ -48,7 +48,8 @@ func (t *thawAgent) call(ctx context.Context, verb, id string) {
 	}
 	var err error
 	if t.agent == nil || t.agent.IsGone() {
-		if t.agent, err = t.start(ctx); err != nil {
+		t.agent, err = t.start(ctx)
+		if err != nil {
 			t.agent = nil
 		}
 	}
@@ -119,7 +120,8 @@ func (t *thawPart) Verbs() map[string]agent.Verb {
 		return agent.Handle(func(_ context.Context, id string) (agent.None, error) {
 			t.mu.Lock()
 			defer t.mu.Unlock()
-			if t.held[id] = true; !held {
+			t.held[id] = true
+			if !held {
 				delete(t.held, id)
 			}
 			return agent.None{}, nil

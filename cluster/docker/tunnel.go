@@ -49,7 +49,8 @@ func openTunnel(ctx context.Context, host string) (*tunnel, error) {
 	if u.User != nil {
 		t.target = append([]string{"-l", u.User.Username()}, t.target...)
 	}
-	if t.dir, err = os.MkdirTemp("", "capstan-ssh-"); err != nil {
+	t.dir, err = os.MkdirTemp("", "capstan-ssh-")
+	if err != nil {
 		return nil, err
 	}
 	// The shell removes the folder after the end of ssh, even if this process

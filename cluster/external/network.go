@@ -130,7 +130,8 @@ func (n *Network) measure(ctx context.Context, g *gate, w direction, node string
 		case <-tick.C:
 		}
 	}
-	if q.Arrived = len(took); q.Arrived > 0 {
+	q.Arrived = len(took)
+	if q.Arrived > 0 {
 		slices.Sort(took)
 		q.Min, q.P50, q.P99, q.Max = took[0], took[len(took)/2], took[len(took)*99/100], took[len(took)-1]
 	}

@@ -74,7 +74,8 @@ func (w *podWatch) awaitRunning(ctx context.Context, p *core.Pod, containers ...
 		if now == nil && !seen {
 			return false, errors.New("the pod has not appeared")
 		}
-		if seen = true; now == nil || now.DeletionTimestamp != nil {
+		seen = true
+		if now == nil || now.DeletionTimestamp != nil {
 			return true, errors.New("the pod was deleted")
 		}
 		p = now
@@ -184,7 +185,8 @@ func (s *session) attachAgent(ctx context.Context, name string, p *core.Pod, con
 		a.Abandon(errSilent)
 	}()
 	var protocol int
-	if err = a.Call(ctx, pod.VerbProtocol, agent.None{}, &protocol); err == nil && protocol != pod.Protocol {
+	err = a.Call(ctx, pod.VerbProtocol, agent.None{}, &protocol)
+	if err == nil && protocol != pod.Protocol {
 		err = &cluster.Error{Doing: "start an agent", Err: fmt.Errorf("the image %s is from another release of capstan", s.c.AgentImage), Advice: imageAdvice}
 	}
 	if err == nil {

@@ -120,7 +120,8 @@ func (c *Client) Attach(ctx context.Context, spec AttachSpec) (*Attached, error)
 }
 
 func (a *Attached) bringUp(ctx context.Context) (err error) {
-	if a.pods, err = a.c.watchPods(ctx, a.alive, usersPods(a.spec.Selector)); err != nil {
+	a.pods, err = a.c.watchPods(ctx, a.alive, usersPods(a.spec.Selector))
+	if err != nil {
 		return err
 	}
 	pods, leftOut, err := a.c.chooseNodes(a.pods.now(), a.spec.Selector)

@@ -92,7 +92,8 @@ func (c *Client) loadConfig() error {
 	if err != nil {
 		return err
 	}
-	if c.Namespace, _, err = loader.Namespace(); err != nil {
+	c.Namespace, _, err = loader.Namespace()
+	if err != nil {
 		return err
 	}
 	raw, err := loader.RawConfig()

@@ -202,7 +202,8 @@ func (s *session) startRelay(ctx context.Context, c *clientPod) error {
 	if err != nil {
 		return err
 	}
-	if c.relay, err = pod.NewRelayClient(ctx, st); err != nil {
+	c.relay, err = pod.NewRelayClient(ctx, st)
+	if err != nil {
 		st.abort()
 		return err
 	}

@@ -88,10 +88,12 @@ func (a *Attached) rejoin(n *podNode) bool {
 		if err != nil {
 			return false
 		}
-		if err = a.join(a.alive, n); err == nil {
+		err = a.join(a.alive, n)
+		if err == nil {
 			return true
 		}
-		if failures[n.current().UID]++; failures[n.current().UID] == joinTries {
+		failures[n.current().UID]++
+		if failures[n.current().UID] == joinTries {
 			a.c.log.Warn("could not start another agent", "node", n.name, "err", err)
 		}
 	}
@@ -225,7 +227,8 @@ func (a *Attached) reportIncidents(ctx context.Context, report func(cluster.Inci
 			n.mu.Unlock()
 			switch {
 			case err != nil && !down[n.name] && !planned:
-				if open[n.name] = "kill"; errors.Is(err, errDeleted) {
+				open[n.name] = "kill"
+				if errors.Is(err, errDeleted) {
 					open[n.name] = "delete"
 				}
 				report(cluster.Incident{Node: n.name, Fault: open[n.name], What: err.Error(), Ago: noticedAfter(err)})

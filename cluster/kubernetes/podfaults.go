@@ -96,7 +96,8 @@ func (f podFaults) Stop(ctx context.Context, node string) (string, error) {
 	e := core.EphemeralContainer{TargetContainerName: server.Name}
 	e.EphemeralContainerCommon = core.EphemeralContainerCommon(f.c.agentContainer(terminatorPrefix+randomName(), pod.Terminator, asRoot("KILL")))
 	e.Stdin, e.StdinOnce, e.Env = false, false, []core.EnvVar{{Name: pod.ContainerVariable, Value: id}}
-	if err = f.c.addEphemeral(ctx, p, e, false); err == nil {
+	err = f.c.addEphemeral(ctx, p, e, false)
+	if err == nil {
 		grace := time.Duration(*p.Spec.TerminationGracePeriodSeconds)*time.Second + jobTimeout
 		limit, cancel := context.WithTimeoutCause(ctx, grace, fmt.Errorf("after %v", grace))
 		defer cancel()

@@ -43,7 +43,8 @@ func (n *node) start(ctx context.Context) error {
 
 func (n *node) put(ctx context.Context, f cluster.File) (err error) {
 	if f.Source != nil {
-		if f.Content, err = io.ReadAll(io.NewSectionReader(f.Source, 0, f.Source.Size())); err != nil {
+		f.Content, err = io.ReadAll(io.NewSectionReader(f.Source, 0, f.Source.Size()))
+		if err != nil {
 			return fmt.Errorf("read the file for %s: %w", f.Path, err)
 		}
 	}
@@ -51,7 +52,8 @@ func (n *node) put(ctx context.Context, f cluster.File) (err error) {
 }
 
 func (n *node) status(ctx context.Context) (s pod.Status, err error) {
-	if err = n.call(ctx, pod.VerbStatus, agent.None{}, &s); errors.Is(err, cluster.ErrGone) {
+	err = n.call(ctx, pod.VerbStatus, agent.None{}, &s)
+	if errors.Is(err, cluster.ErrGone) {
 		return pod.Status{State: cluster.Gone, End: "its pod or its machine has ended", Unasked: true}, nil
 	}
 	return s, err

@@ -61,7 +61,8 @@ func (c *Client) newSession(ctx context.Context, run string) (s *session, err er
 	s = &session{c: c, id: randomName(), run: run, links: linknet.New(c.log), listeners: map[endpoint]net.Listener{}}
 	s.alive, s.stop = context.WithCancel(context.Background())
 	s.links.Foreign, s.clients = true, make([]atomic.Pointer[clientPod], c.ClientsFrom)
-	if s.own, err = c.watchPods(ctx, s.alive, labelCluster+"="+s.id); err != nil {
+	s.own, err = c.watchPods(ctx, s.alive, labelCluster+"="+s.id)
+	if err != nil {
 		s.stop()
 		return nil, err
 	}

@@ -112,11 +112,13 @@ func (k *Cluster) bringUp(ctx context.Context) error {
 			left--
 		case failed = <-rival:
 		}
-		if err = cmp.Or(err, failed); err != nil { // the first error is enough
+		err = cmp.Or(err, failed)
+		if err != nil { // the first error is enough
 			cancel()
 		}
 	}
-	if cancel(); err != nil {
+	cancel()
+	if err != nil {
 		return err
 	}
 	// The pods keep their addresses, so the names need no Service.
@@ -148,7 +150,8 @@ func (k *Cluster) createNode(ctx context.Context, n *node, owner *job) (err erro
 	if err := send(ctx, k.c.pods(k.c.api.Post()), p, p); err != nil {
 		return k.c.explainRefusal("create the pod of "+n.name, err)
 	}
-	if n.pod, err = k.own.awaitRunning(ctx, p, linksContainer, serverContainer); err != nil {
+	n.pod, err = k.own.awaitRunning(ctx, p, linksContainer, serverContainer)
+	if err != nil {
 		return err
 	}
 	return task.All(

@@ -88,7 +88,8 @@ func (w *podWatch) followFrom(ctx context.Context, version string) {
 			return
 		}
 		pods := maps.Clone(w.now())
-		if pods[e.Object.Name] = &e.Object; e.Type == "DELETED" {
+		pods[e.Object.Name] = &e.Object
+		if e.Type == "DELETED" {
 			delete(pods, e.Object.Name)
 		}
 		w.set(pods)

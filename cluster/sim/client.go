@@ -29,7 +29,8 @@ func (w *World) Dial(ctx context.Context, node string, process int) (*Client, er
 	if err != nil {
 		return nil, err
 	}
-	if w.clients++; w.clients == 1 {
+	w.clients++
+	if w.clients == 1 {
 		w.opened = w.now
 	}
 	c := &Client{w: w, h: h, rng: newStream(w.cfg.Seed, streamClient, uint64(process), w.clients), cuttable: true}

@@ -274,7 +274,8 @@ func BenchmarkEvents(b *testing.B) {
 	left := b.N
 	var tick func()
 	tick = func() {
-		if left--; left > 0 {
+		left--
+		if left > 0 {
 			k.After(time.Duration(left*7919%1009)*time.Microsecond, tick)
 		}
 	}
@@ -330,7 +331,8 @@ type echo struct {
 }
 
 func (e *echo) Receive(from int, msg any) {
-	if *e.left--; *e.left > 0 {
+	*e.left--
+	if *e.left > 0 {
 		e.env.Send(from, msg)
 	}
 }

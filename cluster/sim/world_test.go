@@ -324,7 +324,8 @@ func deliveries(t *testing.T, seed uint64) []string {
 			c, err := w.Dial(t.Context(), fmt.Sprint("n", p+1), p)
 			for err == nil {
 				var v any
-				if v, err = c.Call(t.Context(), nil); err == nil {
+				v, err = c.Call(t.Context(), nil)
+				if err == nil {
 					all = append(all, fmt.Sprint(w.Now(), "client", p, v))
 				}
 			}

@@ -115,18 +115,21 @@ type textFlags struct{ memory, total, orders string }
 func (t textFlags) parse(o *recorded.Options) (err error) {
 	if t.total != "" {
 		var whole bool
-		if o.Total, whole = new(big.Int).SetString(t.total, 10); !whole {
+		o.Total, whole = new(big.Int).SetString(t.total, 10)
+		if !whole {
 			return fmt.Errorf("--total %q: want a whole number", t.total)
 		}
 	}
-	if o.Memory, err = plan.ParseSize(t.memory); err != nil {
+	o.Memory, err = plan.ParseSize(t.memory)
+	if err != nil {
 		return fmt.Errorf("--memory: %w", err)
 	}
 	if room := memory.UnderRlimit(); room > 0 { // beyond this limit, the process would die
 		o.Memory = min(o.Memory, room/3)
 	}
 	if t.orders != "" {
-		if o.Registers.Orders, err = recorded.ReadVersionOrders(t.orders); err != nil {
+		o.Registers.Orders, err = recorded.ReadVersionOrders(t.orders)
+		if err != nil {
 			return err
 		}
 	}

@@ -128,7 +128,8 @@ func (a *app) faultHeal(name string, args []string) error {
 	id := 0
 	if len(args) == 1 && args[0] != "all" {
 		var err error
-		if id, err = strconv.Atoi(args[0]); err != nil || id < 1 {
+		id, err = strconv.Atoi(args[0])
+		if err != nil || id < 1 {
 			return usage("fault %q: want a number as `capstan fault ls` shows it, or all", args[0])
 		}
 	}

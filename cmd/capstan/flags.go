@@ -96,7 +96,8 @@ func (f *planFlags) unresolvedPlan(cmd *cobra.Command, args []string) (plan.Plan
 			return p, usage("--plan and --as-run exclude each other")
 		}
 		var err error
-		if p, err = planOfRun(f.ran); err != nil {
+		p, err = planOfRun(f.ran)
+		if err != nil {
 			return p, withCode(exitData, err)
 		}
 	}
@@ -106,7 +107,8 @@ func (f *planFlags) unresolvedPlan(cmd *cobra.Command, args []string) (plan.Plan
 	if f.file != "" {
 		p.Target = "" // the file names one, or args does
 		var err error
-		if p, err = plan.ReadFile(f.file, p); err != nil {
+		p, err = plan.ReadFile(f.file, p)
+		if err != nil {
 			return p, withCode(exitData, err)
 		}
 	}

@@ -129,7 +129,8 @@ func TestFormerFiles(t *testing.T) {
 				path := filepath.Join(dir, run)
 				before, after := resultsOf(t, path), ""
 				text := capstan(exitValid, "report", path)
-				if after = resultsOf(t, path)["verdict"].(string); after != before["verdict"] {
+				after = resultsOf(t, path)["verdict"].(string)
+				if after != before["verdict"] {
 					t.Errorf("%s was %v and is %v", run, before["verdict"], after)
 				}
 				for _, gone := range missingFields("", before, resultsOf(t, path)) {

@@ -40,7 +40,8 @@ with "capstan run FILE". The default FILE is system.yaml.`,
 				if err != nil {
 					return withCode(exitUsage, err)
 				}
-				if w.Ports, err = a.findPodPorts(engine.Kubernetes, w.Pods); err != nil {
+				w.Ports, err = a.findPodPorts(engine.Kubernetes, w.Pods)
+				if err != nil {
 					return withCode(exitEnvironment, withHint(err))
 				}
 			}

@@ -53,7 +53,8 @@ func testLostClients(n *namespace) {
 	}
 	n.kubectl("delete", "pod", "-l", clients, "--wait=false")
 	code, text := wait()
-	if n.wantText(text, "the clients run in 1 pod", "ENDED EARLY", "lost a pod of its clients"); code != exitUnknown {
+	n.wantText(text, "the clients run in 1 pod", "ENDED EARLY", "lost a pod of its clients")
+	if code != exitUnknown {
 		n.Errorf("exit code %d", code)
 	}
 	n.awaitText("out/history.jsonl", "the pod of the client was lost")

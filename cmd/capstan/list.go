@@ -76,7 +76,8 @@ func findTarget(name string) (targets.Target, error) {
 	t, _ := harness.Named("target", first, catalog.Targets())
 	if plan.IsFileName(name) {
 		var err error
-		if t, err = catalog.All().File(first); err != nil {
+		t, err = catalog.All().File(first)
+		if err != nil {
 			return nil, withCode(exitData, err)
 		}
 	}

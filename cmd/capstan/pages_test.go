@@ -46,7 +46,8 @@ func (p manualPage) blocks(language string) (all []string) {
 // commands returns the calls of capstan, without their comments.
 func (p manualPage) commands() (all []string) {
 	for line := range strings.Lines(strings.ReplaceAll(strings.Join(p.blocks(""), ""), "\\\n", "")) {
-		if line, _, _ = strings.Cut(line, " #"); strings.HasPrefix(line, "capstan ") {
+		line, _, _ = strings.Cut(line, " #")
+		if strings.HasPrefix(line, "capstan ") {
 			all = append(all, strings.TrimSpace(line))
 		}
 	}

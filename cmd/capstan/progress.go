@@ -220,7 +220,8 @@ func (s *screen) followRun(name string) *progress {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := &progress{screen: s, name: name, since: time.Now()}
-	if s.runs = append(s.runs, p); len(s.runs) == 1 {
+	s.runs = append(s.runs, p)
+	if len(s.runs) == 1 {
 		s.quit = make(chan struct{})
 		go s.refreshLines(s.quit)
 	}

@@ -114,7 +114,8 @@ func replay(text string) (lines []string, widest int) {
 			widest = max(widest, len([]rune(lines[row])))
 			lines[row] = ""
 		case "\n":
-			if row++; row == len(lines) {
+			row++
+			if row == len(lines) {
 				lines = append(lines, "")
 			}
 		default:

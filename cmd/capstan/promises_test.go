@@ -59,7 +59,8 @@ func TestPromisesOnRealClusters(t *testing.T) {
 				run, err := s.Run(t.Context(), harness.Options{Dir: dir, VerdictOnly: true, Reuse: reuse})
 				if run.History == nil {
 					t.Logf("%s: %v", describePlan(p), err)
-					if made["not made"]++; len(made) == 1 { // for example, there is no image
+					made["not made"]++
+					if len(made) == 1 { // for example, there is no image
 						t.Skip("the system does not start")
 					}
 					continue

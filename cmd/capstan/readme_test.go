@@ -29,7 +29,8 @@ func TestReadme(t *testing.T) {
 		t.Fatalf("exit code %d: %s", code, errs.String())
 	}
 	for line := range strings.Lines(shown) {
-		if line = strings.TrimSpace(line); line != "..." && !strings.Contains(out.String(), line+"\n") {
+		line = strings.TrimSpace(line)
+		if line != "..." && !strings.Contains(out.String(), line+"\n") {
 			t.Errorf("the README shows a line that is not printed: %s", line)
 		}
 	}
@@ -109,7 +110,8 @@ func tryCommand(t *testing.T, page string, args []string) {
 	err = again.ParseFlags(rest)
 	if err == nil {
 		p, perr := f.unresolvedPlan(again, again.Flags().Args())
-		if err = perr; err == nil {
+		err = perr
+		if err == nil {
 			_, err = catalog.All().Resolve(p)
 		}
 	}

@@ -107,7 +107,8 @@ func TestSecretOfAFileIsNowhere(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
-		switch calls++; {
+		calls++
+		switch {
 		case calls > 50 && calls%5 == 0:
 			http.Error(w, "who is "+r.Header.Get("Authorization")+"?", http.StatusInternalServerError)
 		case r.Method == http.MethodPut:

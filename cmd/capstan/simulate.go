@@ -204,7 +204,8 @@ func (a *app) writeSimulated(out io.Writer, o simulateOptions) ([]simulate.Plant
 	planted, err := simulate.Run(o.Options, func(e *simulate.Event) error {
 		return w.Write(e)
 	})
-	if err = errors.Join(err, w.Close()); err != nil {
+	err = errors.Join(err, w.Close())
+	if err != nil {
 		var e *exitError
 		if errors.As(err, &e) {
 			return nil, e

@@ -116,7 +116,8 @@ func (n *score) add(s suspect, v checker.Verdict) (bad bool) {
 	if s.wrong {
 		n.wrong++
 		r := n.rates[s.String()]
-		if r[1]++; v == checker.Invalid {
+		r[1]++
+		if v == checker.Invalid {
 			r[0]++
 		}
 		n.rates[s.String()] = r

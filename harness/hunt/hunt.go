@@ -232,7 +232,8 @@ func (h *Hunt) Search(ctx context.Context, o Options) (err error) {
 		if err := errors.Join(h.addRun(ctx, run, trouble), h.save()); err != nil {
 			return badData(err)
 		}
-		if failed++; run.History != nil {
+		failed++
+		if run.History != nil {
 			failed = 0
 		}
 		if failed == maxFailures {

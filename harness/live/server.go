@@ -416,7 +416,8 @@ func (s *Server) resetCluster(ctx context.Context) error {
 // reportHealed records the end of a fault, and calls Healed. The caller holds
 // s.mu.
 func (s *Server) reportHealed(f Fault) {
-	if f.Until = time.Now(); s.Healed != nil {
+	f.Until = time.Now()
+	if s.Healed != nil {
 		s.Healed(f)
 	}
 }

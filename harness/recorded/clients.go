@@ -15,7 +15,8 @@ var numbered = regexp.MustCompile(`\bprocess ([0-9]+)\b`)
 // nameClients replaces the numbers of clients in the results by their names in
 // the file. The checks know the clients only by their numbers.
 func (o Options) nameClients(res *reports.Results, err error, names map[int]string) {
-	if res.Clients = names; len(names) == 0 {
+	res.Clients = names
+	if len(names) == 0 {
 		return
 	}
 	told := map[string]bool{}

@@ -53,7 +53,8 @@ func unclearAnswers(h *history.History, other error) error {
 		}
 		lengths[n] = true
 	}
-	if delete(lengths, 0); other == nil || len(lengths) == 1 && (lengths[1] || lengths[2]) {
+	delete(lengths, 0)
+	if other == nil || len(lengths) == 1 && (lengths[1] || lengths[2]) {
 		unclear := errors.New("all reads answer lists, so it is unclear what they mean; if an answer is one value, with or without its version, write only the value, or [version, value] with --model versioned-register; if each read returns all values, use --model causal-reverse")
 		if other == nil {
 			return unclear

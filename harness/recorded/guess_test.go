@@ -62,7 +62,8 @@ func TestGuessesAgree(t *testing.T) {
 		}
 		guessed[got.Name]++
 	}
-	if t.Logf("%v", guessed); len(guessed) < 3 {
+	t.Logf("%v", guessed)
+	if len(guessed) < 3 {
 		t.Errorf("only %v was guessed", guessed)
 	}
 }

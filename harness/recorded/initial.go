@@ -63,7 +63,8 @@ func (o Options) begin(m Model, h *history.History) (Options, *history.History, 
 		return o, h, errors.New("--init: the history has no invocations, so it is unknown what came first")
 	default:
 		var each map[string]json.RawMessage
-		if each, err = initByKey(o.Init, m.Name, t); each == nil {
+		each, err = initByKey(o.Init, m.Name, t)
+		if each == nil {
 			return o, h, err
 		}
 		if o.Consistency != "" && o.Consistency != consistency.Linearizable && holdsOne(m.Name) {

@@ -131,7 +131,8 @@ func (o Options) checkLog(ctx context.Context, r reading, path string, l *txn.Lo
 
 // judgeLog is judge for transactions that are already in a log.
 func (r reading) judgeLog(ctx context.Context, begun Options, l *txn.Log) (j *judgement, err error) {
-	if begun.Registers.Orders, err = begun.matchOrders(l); err != nil {
+	begun.Registers.Orders, err = begun.matchOrders(l)
+	if err != nil {
 		return nil, err
 	}
 	c, err := begun.isolation(r.m.Name)

@@ -53,7 +53,8 @@ func writeRegisters(t testing.TB, format string, calls int) string {
 		if open[client] != nil {
 			fmt.Fprintf(out, lines[1], open[client]...)
 		}
-		if open[client] = nil; n >= calls {
+		open[client] = nil
+		if n >= calls {
 			continue
 		}
 		op, argument := "read", null

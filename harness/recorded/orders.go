@@ -81,7 +81,8 @@ func addOrder(orders map[string][]string, d *json.Decoder) error {
 	}
 	order, seen := []string{}, map[string]bool{}
 	for _, v := range values {
-		if v, err = history.Canonical(v); err != nil {
+		v, err = history.Canonical(v)
+		if err != nil {
 			return fmt.Errorf("key %s: %w", key, err)
 		}
 		if string(v) == "null" && len(order) > 0 {

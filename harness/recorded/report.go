@@ -51,7 +51,8 @@ func Report(dir string, f *history.File, o Options, res reports.Results, version
 	if err := r.HashFiles(); err != nil {
 		return r, err
 	}
-	if r.Info, err = r.Dir.ReadInfo(); err != nil {
+	r.Info, err = r.Dir.ReadInfo()
+	if err != nil {
 		return r, err
 	}
 	r.Plan, r.History.Clients = info.Recorded.Plan(), res.Clients
@@ -100,7 +101,8 @@ func (k *keptHistory) take(f *history.File) *history.History {
 		return nil
 	}
 	h := k.h
-	if k.file, k.h = nil, nil; k.hash(h) != k.sum {
+	k.file, k.h = nil, nil
+	if k.hash(h) != k.sum {
 		return nil
 	}
 	return &history.History{Events: h.Events}

@@ -169,7 +169,8 @@ func (c *releaseSearch) testEnds() (left, right int, found bool) {
 		if c.errors[end] != nil {
 			return left, right, false
 		}
-		if c.runRelease(end); c.runs[end].N > 0 {
+		c.runRelease(end)
+		if c.runs[end].N > 0 {
 			for c.runs[end].N < hitsNeeded && c.runs[end].All < replays && c.errors[end] == nil && !c.isOver() {
 				c.runRelease(end)
 			}

@@ -72,7 +72,8 @@ func TestOneRunIsProof(t *testing.T) {
 		if i < 3 {
 			return false, nil
 		}
-		if runs++; runs > 1 {
+		runs++
+		if runs > 1 {
 			return false, errors.New("it does not start")
 		}
 		return true, nil

@@ -221,7 +221,8 @@ func (c candidate) endAt(limit time.Duration) candidate {
 	all := c.faults
 	c.TimeLimit, c.faults = limit, nil
 	for _, w := range all {
-		if w.For = min(w.For, limit-w.Begin); w.For > 0 {
+		w.For = min(w.For, limit-w.Begin)
+		if w.For > 0 {
 			c.faults = append(c.faults, w)
 		}
 	}

@@ -224,7 +224,8 @@ func (p *planRunner) testPlan(smaller plan.Plan) (last witness, found state) {
 			return last, noAnswer
 		}
 		if answer == noAnswer {
-			if silent++; p.exact {
+			silent++
+			if p.exact {
 				break
 			}
 			continue
@@ -303,7 +304,8 @@ func (p *planRunner) runOnce(smaller plan.Plan) (known witness, found state, err
 	}
 	if run.History == nil {
 		p.probes.Remove(name)
-		if p.failures++; p.failures >= maxFailures && !(e != nil && e.Cause == harness.BadPlan) {
+		p.failures++
+		if p.failures >= maxFailures && !(e != nil && e.Cause == harness.BadPlan) {
 			p.err = fmt.Errorf("%s in a row were not possible: %w", humanize.Count(p.failures, "run"), err)
 		}
 		return known, noAnswer, err

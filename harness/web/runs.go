@@ -103,14 +103,18 @@ func describeRun(name string, d plan.Dir, now state) overview.Run {
 func readSummary(d plan.Dir, now state) (r reports.Run, err error) {
 	r.Dir = d
 	if now == finished {
-		if r.Info, err = d.ReadInfo(); err != nil {
+		r.Info, err = d.ReadInfo()
+		if err != nil {
 			return r, err
 		}
 	}
 	if r.Info.Recorded != nil {
 		r.Plan = r.Info.Recorded.Plan()
-	} else if r.Plan, err = d.ReadPlan(); err != nil {
-		return r, err
+	} else {
+		r.Plan, err = d.ReadPlan()
+		if err != nil {
+			return r, err
+		}
 	}
 	if now != finished {
 		return r, errors.New(string(now))
@@ -150,10 +154,12 @@ func renderReport(ctx context.Context, d plan.Dir) ([]byte, error) {
 func readSoFar(ctx context.Context, d plan.Dir, now state) (reports.Run, error) {
 	r := reports.Run{Dir: d}
 	var err error
-	if r.Plan, err = d.ReadPlan(); err != nil {
+	r.Plan, err = d.ReadPlan()
+	if err != nil {
 		return r, err
 	}
-	if r.History, err = history.ReadFile(d.History()); err != nil && len(r.History.Events) == 0 && !errors.Is(err, fs.ErrNotExist) {
+	r.History, err = history.ReadFile(d.History())
+	if err != nil && len(r.History.Events) == 0 && !errors.Is(err, fs.ErrNotExist) {
 		return r, err
 	}
 	r.Info = infoSoFar(d, r.Plan, r.History)

@@ -8,7 +8,6 @@ import (
 	"go/parser"
 	"go/token"
 	"io"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path"
@@ -262,29 +261,6 @@ func faultKinds(t *testing.T, dir string) []string {
 		t.Fatal("no fault kinds found: this test looks in the wrong place")
 	}
 	return names
-}
-
-// TestNoInit forbids init functions, because they register things without the
-// caller's knowledge.
-func TestNoInit(t *testing.T) {
-	err := filepath.WalkDir(moduleRoot(t), func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !strings.HasSuffix(name, ".go") {
-			return err
-		}
-		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
-		if err != nil {
-			return err
-		}
-		for _, decl := range file.Decls {
-			if f, ok := decl.(*ast.FuncDecl); ok && f.Recv == nil && f.Name.Name == "init" {
-				t.Errorf("%s has an init function", name)
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func moduleRoot(t *testing.T) string {

@@ -45,7 +45,8 @@ func (n *Names) NumberOf(v json.RawMessage) int32 {
 		if c, err := history.Canonical(v); err == nil {
 			v = c
 		}
-		if i, short = shortInt(v); !short {
+		i, short = shortInt(v)
+		if !short {
 			return n.numberOfText(v)
 		}
 	}

@@ -98,7 +98,8 @@ func follow(path string) (destination, error) {
 		if info.Mode()&fs.ModeSymlink == 0 {
 			return destination{path, info, !info.Mode().IsRegular() && !info.IsDir()}, nil
 		}
-		if path, err = os.Readlink(path); err != nil {
+		path, err = os.Readlink(path)
+		if err != nil {
 			return destination{}, err
 		}
 		if !filepath.IsAbs(path) {

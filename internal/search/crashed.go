@@ -114,7 +114,8 @@ func (s *Search[S]) isWasteful(o int32, next S, back int) bool {
 		if n < back {
 			continue
 		}
-		if s.steps += int64(n); s.leadsTo(next, len(s.frames)-1-n, s.trail[len(s.trail)-n+1:], o) {
+		s.steps += int64(n)
+		if s.leadsTo(next, len(s.frames)-1-n, s.trail[len(s.trail)-n+1:], o) {
 			return true
 		}
 	}
@@ -126,7 +127,8 @@ func (s *Search[S]) isWasteful(o int32, next S, back int) bool {
 func (s *Search[S]) leadsTo(next S, frame int, row []int32, o int32) bool {
 	state := s.frames[frame].state
 	for _, c := range row {
-		if s.buffer = s.p.Step(s.buffer[:0], state, s.at[c]); len(s.buffer) > 0 {
+		s.buffer = s.p.Step(s.buffer[:0], state, s.at[c])
+		if len(s.buffer) > 0 {
 			state = s.buffer[0]
 		}
 	}

@@ -113,7 +113,8 @@ func New[S any](p Problem[S]) *Search[S] {
 	s.reads = make([]bool, len(p.Ops))
 	moves := 1 + len(p.Ops)
 	for i := range s.n {
-		if s.reads[i] = s.op(i).Reads && !s.op(i).Optional; s.reads[i] && !p.Guided {
+		s.reads[i] = s.op(i).Reads && !s.op(i).Optional
+		if s.reads[i] && !p.Guided {
 			moves--
 		}
 	}
@@ -128,7 +129,8 @@ func New[S any](p Problem[S]) *Search[S] {
 	}
 	s.findTwins()
 	s.findCrashedTwins()
-	if s.frames = make([]frame[S], 0, max(moves, min(len(p.Ops)+1, 32))); !p.Trusted {
+	s.frames = make([]frame[S], 0, max(moves, min(len(p.Ops)+1, 32)))
+	if !p.Trusted {
 		s.spans = make([]span, 0, len(p.Ops))
 	}
 	s.fixed = int64(n)*41 + int64(crashed)*16

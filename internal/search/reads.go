@@ -27,8 +27,10 @@ func (s *Search[S]) takeReads() {
 		if len(next) == 0 {
 			continue
 		}
-		if s.buffer = next; !s.p.Trusted && s.changes(next) {
-			if s.reads[i] = s.nearCrashed(); s.reads[i] {
+		s.buffer = next
+		if !s.p.Trusted && s.changes(next) {
+			s.reads[i] = s.nearCrashed()
+			if s.reads[i] {
 				s.top().narrowing = true
 			}
 			if len(next) == 1 {
@@ -38,7 +40,8 @@ func (s *Search[S]) takeReads() {
 		}
 		s.remove(i)
 		if s.rank[i] == first {
-			if first = s.returns.first(); first == s.n {
+			first = s.returns.first()
+			if first == s.n {
 				return
 			}
 			end = s.window[first]
@@ -119,7 +122,8 @@ func (s *Search[S]) doubtReads() {
 		if s.outOfBudget() {
 			return
 		}
-		if s.buffer = s.p.Step(s.buffer[:0], s.state, s.at[i]); !s.changes(s.buffer) {
+		s.buffer = s.p.Step(s.buffer[:0], s.state, s.at[i])
+		if !s.changes(s.buffer) {
 			continue
 		}
 		if len(s.buffer) == 1 && s.isWasteful(i, s.buffer[0], 1) {

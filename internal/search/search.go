@@ -222,7 +222,8 @@ func (s *Search[S]) try(i, first int32) bool {
 	}
 	// An optional operation is left out at the last moment, and before the
 	// crashed operations.
-	if s.spare = kept; optional && i == s.byRank[first] && !s.followsCrashed() {
+	s.spare = kept
+	if optional && i == s.byRank[first] && !s.followsCrashed() {
 		s.spare = append(s.spare, s.state)
 	}
 	slices.Reverse(s.spare[base:])
@@ -310,7 +311,8 @@ func (s *Search[S]) pop() int32 {
 		s.state = s.frames[len(s.frames)-2].state
 	}
 	s.cutTrail(f.trail)
-	if s.last = i; f.read && s.reads[i] {
+	s.last = i
+	if f.read && s.reads[i] {
 		s.last = all // no later place is better for a read
 	}
 	s.frames = s.frames[:len(s.frames)-1]

@@ -29,7 +29,8 @@ func brute(p *search.Problem[int], failed *[1 << 9][states]bool, taken, state in
 	done := true
 	for i, o := range p.Ops {
 		if taken>>i&1 == 0 && !o.Crashed && !o.Optional {
-			if done = false; o.Return < latest || failed[taken][state] {
+			done = false
+			if o.Return < latest || failed[taken][state] {
 				return false
 			}
 		}
@@ -59,7 +60,8 @@ func TestRandomAutomata(t *testing.T) {
 		for i := range ops {
 			call := r.Int64N(12)
 			ops[i] = search.Op{Call: call, Return: call + r.Int64N(8), Reads: r.IntN(8) > 0, Optional: r.IntN(2*rare) == 0}
-			if kinds[i], order[i] = r.IntN(len(a)), r.Int64N(3); r.IntN(rare) == 0 {
+			kinds[i], order[i] = r.IntN(len(a)), r.Int64N(3)
+			if r.IntN(rare) == 0 {
 				ops[i] = search.Op{Call: call, Return: math.MaxInt64, Crashed: true}
 			}
 		}
@@ -74,7 +76,8 @@ func TestRandomAutomata(t *testing.T) {
 			legal++
 		}
 		for way := range 3 {
-			if p.Guided = way == 2; way > 0 {
+			p.Guided = way == 2
+			if way > 0 {
 				p.Prefer = func(op, _ int32) int64 { return order[op] }
 			}
 			if got := search.New(p).Run(0) == search.Legal; got != want {

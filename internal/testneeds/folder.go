@@ -38,7 +38,8 @@ rm -rf "$1"`
 // no child process keeps a cluster running. What remains in the container
 // engine is removed by the next start of a cluster.
 func createFolder() (dir string, sweep func(), err error) {
-	if dir, err = os.MkdirTemp("", "capstan-*-test"); err != nil {
+	dir, err = os.MkdirTemp("", "capstan-*-test")
+	if err != nil {
 		return "", nil, err
 	}
 	sh := exec.Command("sh", "-c", sweeper, "sh", dir)

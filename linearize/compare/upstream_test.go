@@ -40,7 +40,8 @@ func TestUpstream(t *testing.T) {
 			t.Log(strings.TrimSpace(line))
 		}
 	}
-	if t.Logf("%d tests passed", passed); err != nil || passed < 100 {
+	t.Logf("%d tests passed", passed)
+	if err != nil || passed < 100 {
 		t.Fatal(err)
 	}
 }

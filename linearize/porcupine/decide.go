@@ -45,7 +45,8 @@ func pairEvents(events []Event) []Operation {
 			i, ops = len(ops), append(ops, Operation{ClientId: e.ClientId, Call: int64(at) + 1})
 		}
 		delete(open, e.Id)
-		if ops[i].Output, ops[i].Return = e.Value, int64(at); e.Metadata != nil {
+		ops[i].Output, ops[i].Return = e.Value, int64(at)
+		if e.Metadata != nil {
 			ops[i].Metadata = e.Metadata
 		}
 	}
@@ -110,7 +111,8 @@ func newPart(ctx context.Context, model Model, ops []Operation, hints Hints) ver
 		return add(to, next)
 	}
 	p.Equal = func(a, b any) bool { return identical(a, b) || model.Equal(a, b) }
-	if p.Hash = model.Hash; model.Equal == nil {
+	p.Hash = model.Hash
+	if model.Equal == nil {
 		p.Equal = equal
 		if p.Hash == nil {
 			p.Hash = newHash()

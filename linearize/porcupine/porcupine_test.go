@@ -116,7 +116,8 @@ func eventsOf(ops []porcupine.Operation) []porcupine.Event {
 func isLegal(m porcupine.Model, order []porcupine.Operation) bool {
 	state, ok := m.Init(), true
 	for k, o := range order {
-		if ok, state = m.Step(state, o.Input, o.Output); !ok || slices.ContainsFunc(order[:k], func(p porcupine.Operation) bool { return o.Return < p.Call }) {
+		ok, state = m.Step(state, o.Input, o.Output)
+		if !ok || slices.ContainsFunc(order[:k], func(p porcupine.Operation) bool { return o.Return < p.Call }) {
 			return false
 		}
 	}
@@ -136,7 +137,8 @@ func TestLikePorcupine(t *testing.T) {
 			ReadOnly: func(in, _ any) bool { return in.(input).a != i%4 },
 			Order:    func(in, _ any) int64 { return int64(in.(input).b) },
 		})
-		if seen[want]++; got != want || hinted != want || err != nil || porcupine.CheckOperations(m, ops) != (want == porcupine.Ok) {
+		seen[want]++
+		if got != want || hinted != want || err != nil || porcupine.CheckOperations(m, ops) != (want == porcupine.Ok) {
 			t.Fatalf("got %v, with hints %v, %v, want %v: %+v", got, hinted, err, want, ops)
 		}
 		for p, partials := range info.PartialLinearizationsOperations() {
@@ -150,7 +152,8 @@ func TestLikePorcupine(t *testing.T) {
 			t.Fatalf("another verdict: %+v", events)
 		}
 	}
-	if t.Log(seen); min(seen[porcupine.Ok], seen[porcupine.Illegal]) < n/5 {
+	t.Log(seen)
+	if min(seen[porcupine.Ok], seen[porcupine.Illegal]) < n/5 {
 		t.Error("too one-sided")
 	}
 }
@@ -200,7 +203,8 @@ func TestStateByState(t *testing.T) {
 	m := porcupine.NondeterministicModel{
 		Init: func() []any { return []any{0} },
 		Step: func(state, _, _ any) []any {
-			if steps++; steps > 1000 {
+			steps++
+			if steps > 1000 {
 				panic("the states are followed as sets")
 			}
 			return []any{2 * state.(int), 2*state.(int) + 1}

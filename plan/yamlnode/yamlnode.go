@@ -100,7 +100,8 @@ func checkText(file string, text []byte) error {
 		case r < ' ' && !strings.ContainsRune("\t\r\n", r):
 			return &Error{File: file, Line: line, Col: col, Msg: fmt.Sprintf("the file contains the control character %U, which YAML forbids", r)}
 		}
-		if col++; r == '\n' {
+		col++
+		if r == '\n' {
 			line, col = line+1, 1
 		}
 		text = text[size:]
@@ -193,7 +194,8 @@ func mappingsIn(n *yaml.Node) (all []*yaml.Node) {
 		return []*yaml.Node{n}
 	}
 	for _, item := range n.Content {
-		if item = ResolveAlias(item); item.Kind != yaml.MappingNode {
+		item = ResolveAlias(item)
+		if item.Kind != yaml.MappingNode {
 			return nil
 		}
 		all = append(all, item)

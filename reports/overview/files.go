@@ -325,7 +325,8 @@ func (o *Overview) JUnit(w io.Writer) error {
 	for _, c := range o.Cells {
 		for _, r := range c.Runs {
 			jc := testcase(r, o.Strict)
-			if names[jc.Name]++; names[jc.Name] > 1 { // CI servers ignore a second case with the same name
+			names[jc.Name]++
+			if names[jc.Name] > 1 { // CI servers ignore a second case with the same name
 				jc.Name += fmt.Sprintf(" (%d)", names[jc.Name])
 			}
 			s.Cases = append(s.Cases, jc)

@@ -25,7 +25,8 @@ func (o *Overview) WriteSite(dir string) (string, error) {
 		for _, r := range c.Runs {
 			if r.Dir != "" && r.Outcome != NoRun {
 				name := path.Base(r.Dir)
-				if names[name]++; names[name] > 1 {
+				names[name]++
+				if names[name] > 1 {
 					name += fmt.Sprintf("-%d", names[name])
 				}
 				from := filepath.Join(o.Dir, filepath.FromSlash(r.Dir))

@@ -68,7 +68,8 @@ func TestLevels(t *testing.T) {
 // repeat the read, because at first the node may still ask one of the others.
 func readAlone(t *testing.T, sys targets.System, key int) (v int, err error) {
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
-		if v, err = readWithin(t, open(t, sys, "n3", at("ONE", "ONE")), key); err == nil {
+		v, err = readWithin(t, open(t, sys, "n3", at("ONE", "ONE")), key)
+		if err == nil {
 			break
 		}
 	}

@@ -148,7 +148,8 @@ func (r ring) shareReplica(a, b need) bool {
 	all := 0
 	for d := range r.dcs {
 		n := r.copies(d)
-		if all += n; a.perDatacenter[d]+b.perDatacenter[d] > n {
+		all += n
+		if a.perDatacenter[d]+b.perDatacenter[d] > n {
 			return true
 		}
 	}

@@ -53,7 +53,8 @@ func TestRing(t *testing.T) {
 		t.Errorf("tokens %v, want %v", got, want)
 	}
 	all := cassandra.Tokens(spec("dcs", 6))
-	if slices.Sort(all); len(slices.Compact(all)) != 6 {
+	slices.Sort(all)
+	if len(slices.Compact(all)) != 6 {
 		t.Errorf("two nodes have the same token: %v", all)
 	}
 	for topology, want := range map[string]string{

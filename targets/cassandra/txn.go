@@ -45,7 +45,8 @@ func (c *Conn) WriteTxn(ctx context.Context, mops []txn.Mop) ([]txn.Mop, error) 
 			row.changed = true
 			return
 		}
-		if m.Known = len(row.v) > 0; m.Known {
+		m.Known = len(row.v) > 0
+		if m.Known {
 			m.Value = row.v[0]
 		}
 	})

@@ -121,7 +121,8 @@ func Start(ctx context.Context, spec targets.Spec, c Config) (*Deployment, error
 	start := d.startPods
 	if !spec.OnKubernetes {
 		var err error
-		if d.Engine, err = docker.Connect(ctx, d.Log); err != nil {
+		d.Engine, err = docker.Connect(ctx, d.Log)
+		if err != nil {
 			return nil, err
 		}
 		start = d.startInDocker
@@ -150,7 +151,8 @@ func (d *Deployment) wantedImages(c Config) (map[string]docker.Image, error) {
 	}
 	all := map[string]docker.Image{}
 	for name, img := range c.Images {
-		if all[name] = img.At(d.Spec.Version); d.Spec.Image != "" {
+		all[name] = img.At(d.Spec.Version)
+		if d.Spec.Image != "" {
 			all[name] = docker.Image{Ref: d.Spec.Image}
 		}
 	}
@@ -176,7 +178,8 @@ func (d *Deployment) startInDocker(ctx context.Context, c Config) error {
 	}
 	images := map[string]docker.ImageFacts{}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		if images[name], err = d.Engine.EnsureImage(ctx, wanted[name]); err != nil {
+		images[name], err = d.Engine.EnsureImage(ctx, wanted[name])
+		if err != nil {
 			return err
 		}
 		d.noteImage(name, images[name], len(c.Images) == 1)

@@ -48,7 +48,8 @@ func (d *Deployment) startPods(ctx context.Context, c Config) error {
 		d.Log.Info("trying the image that capstan builds, because", "cause", err)
 		official := err
 		images = last
-		if pods, err = k.Start(ctx, d.Spec.RunID, d.withLimits(c.Nodes(images), c)); err != nil {
+		pods, err = k.Start(ctx, d.Spec.RunID, d.withLimits(c.Nodes(images), c))
+		if err != nil {
 			err = errors.Join(official, err)
 		}
 	}

@@ -68,7 +68,8 @@ func Join(spec targets.Spec, endpoints []Endpoint, g RunData) (*Deployment, erro
 		shown, d.endpoints[node], at[node] = append(shown, e.Addr), e, e.Addr
 		if spec.Route != nil {
 			var err error
-			if at[node], err = spec.Route(node, e.Addr); err != nil {
+			at[node], err = spec.Route(node, e.Addr)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -149,7 +150,8 @@ func (d *Deployment) findWriters(ctx context.Context) (names []string, err error
 		wg.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 			defer cancel()
-			if writes[i], errs[i] = d.runData.Ask(ctx, n); errs[i] != nil {
+			writes[i], errs[i] = d.runData.Ask(ctx, n)
+			if errs[i] != nil {
 				errs[i] = fmt.Errorf("%s at %s: %w", n, d.external.Endpoint(n), errs[i])
 			}
 		})
@@ -160,7 +162,8 @@ func (d *Deployment) findWriters(ctx context.Context) (names []string, err error
 			names = append(names, n)
 		}
 	}
-	if err = errors.Join(errs...); err != nil {
+	err = errors.Join(errs...)
+	if err != nil {
 		return names, fmt.Errorf("%w; an endpoint looks like %s", err, d.runData.Form)
 	}
 	if len(names) == 0 {

@@ -60,7 +60,8 @@ func (c *Conn) Balances(ctx context.Context) ([]int, error) {
 		for i := range found {
 			cells[i].key = partitionKey(accounts, i)
 		}
-		if found, err = c.readTogether(ctx, cells); err != nil {
+		found, err = c.readTogether(ctx, cells)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -52,7 +52,8 @@ func (c *Conn) WriteTxn(ctx context.Context, mops []txn.Mop) ([]txn.Mop, error) 
 			e.list, e.modified = []int{m.Value}, true
 			return
 		}
-		if m.Known = len(e.list) > 0; m.Known {
+		m.Known = len(e.list) > 0
+		if m.Known {
 			m.Value = e.list[0]
 		}
 	})
@@ -95,10 +96,12 @@ func (c *Conn) readCells(ctx context.Context, kind string, keys []int) ([]cell, 
 		return nil, err
 	}
 	for i, it := range found {
-		if cells[i].list, err = readList(it); err != nil {
+		cells[i].list, err = readList(it)
+		if err != nil {
 			return nil, err
 		}
-		if cells[i].version, cells[i].there, err = readNumber(it, "version"); err != nil {
+		cells[i].version, cells[i].there, err = readNumber(it, "version")
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -99,7 +99,8 @@ func (c *Conn) readSnapshot(ctx context.Context, keys []string) (*snapshot, erro
 // addNumber adds delta to the number in a key, and returns the sum.
 func (c *Conn) addNumber(ctx context.Context, key string, delta int) (sum int, err error) {
 	err = c.transact(ctx, []string{key}, func(v *snapshot) (err error) {
-		if sum, err = v.number(key); err == nil {
+		sum, err = v.number(key)
+		if err == nil {
 			sum += delta
 			v.setValue(key, strconv.Itoa(sum))
 		}
@@ -187,7 +188,8 @@ func (c *Conn) WriteTxn(ctx context.Context, mops []txn.Mop) ([]txn.Mop, error) 
 				continue
 			}
 			_, m.Known = v.value(key)
-			if m.Value, err = v.number(key); err != nil {
+			m.Value, err = v.number(key)
+			if err != nil {
 				return err
 			}
 		}
@@ -267,7 +269,8 @@ func (c *Conn) ReadMany(ctx context.Context, keys []int) ([]int, error) {
 	}
 	values := make([]int, len(keys))
 	for i, k := range names {
-		if values[i], err = v.number(k); err != nil {
+		values[i], err = v.number(k)
+		if err != nil {
 			return nil, err
 		}
 	}

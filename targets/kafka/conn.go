@@ -194,7 +194,8 @@ func askCoordinator[R kmsg.Response](ctx context.Context, c *conn, kind int8, re
 	if err := c.findCoordinator(ctx, kind); err != nil {
 		return r, err
 	}
-	if r, err = ask[R](ctx, c, c.coordinators[kind], req); err != nil {
+	r, err = ask[R](ctx, c, c.coordinators[kind], req)
+	if err != nil {
 		return r, err
 	}
 	return r, c.check(code(r))

@@ -46,7 +46,8 @@ func (c *conn) heartbeat(ctx context.Context) error {
 		*m = member{id: m.id}
 		return fmt.Errorf("send heartbeat: %w", err)
 	}
-	if m.epoch = r.MemberEpoch; r.Assignment != nil {
+	m.epoch = r.MemberEpoch
+	if r.Assignment != nil {
 		m.partitions = nil
 		for _, t := range r.Assignment.Topics {
 			m.partitions = t.Partitions
@@ -86,7 +87,8 @@ func (c *conn) consume(ctx context.Context) (all []log.Message, err error) {
 		if err != nil && !errors.Is(err, kerr.OffsetOutOfRange) { // the log may have lost its end
 			return nil, err
 		}
-		if all = append(all, got...); len(got) > 0 {
+		all = append(all, got...)
+		if len(got) > 0 {
 			m.done = append(m.done, kmsg.OffsetCommitRequestTopicPartition{Partition: key, Offset: got[len(got)-1].Offset + 1, LeaderEpoch: -1})
 		}
 	}

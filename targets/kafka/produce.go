@@ -45,7 +45,8 @@ func (c *conn) initProducer(ctx context.Context) (err error) {
 		req.TransactionalID = &c.id
 		r, err = askCoordinator(ctx, c, ofTransactions, req, func(r *kmsg.InitProducerIDResponse) int16 { return r.ErrorCode })
 	case c.levels[levelProducer] == "idempotent":
-		if r, err = ask[*kmsg.InitProducerIDResponse](ctx, c, c.node, req); err == nil {
+		r, err = ask[*kmsg.InitProducerIDResponse](ctx, c, c.node, req)
+		if err == nil {
 			err = c.check(r.ErrorCode)
 		}
 	default:
@@ -89,7 +90,8 @@ func (c *conn) SendAll(ctx context.Context, messages []log.Message, commit bool)
 	r, err := askCoordinator(ctx, c, ofTransactions, req, func(r *kmsg.EndTxnResponse) int16 { return r.ErrorCode })
 	if err != nil {
 		c.producer.known = false
-		if err = fmt.Errorf("end transaction: %w", err); !commit {
+		err = fmt.Errorf("end transaction: %w", err)
+		if !commit {
 			return targets.NotApplied(err)
 		}
 		return err
@@ -151,7 +153,8 @@ func (c *conn) produceOnce(ctx context.Context, m *log.Message, batch []byte) er
 	p := r.Topics[0].Partitions[0]
 	m.Offset = p.BaseOffset
 	// Even NOT_LEADER_OR_FOLLOWER can come after the broker has appended the message.
-	if err = c.check(p.ErrorCode); errors.Is(err, kerr.NotEnoughReplicas) {
+	err = c.check(p.ErrorCode)
+	if errors.Is(err, kerr.NotEnoughReplicas) {
 		return targets.NotApplied(err)
 	}
 	return err

@@ -56,7 +56,8 @@ func (s *system) checkExternal(ctx context.Context, node string) (writes bool, e
 			return err
 		}
 		s.SetVersion("mysql", row[0])
-		if writes = row[1] == "0"; writes {
+		writes = row[1] == "0"
+		if writes {
 			return nil
 		}
 		_, grants, err := ses.Query(ctx, "SHOW GRANTS")

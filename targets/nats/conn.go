@@ -44,10 +44,12 @@ func (s *system) connect(ctx context.Context, node string) (*conn, error) {
 		return nil, err
 	}
 	c := &conn{}
-	if c.Conn, err = natsclient.Open(ctx, raw, &url.URL{Host: node}, nil); err != nil {
+	c.Conn, err = natsclient.Open(ctx, raw, &url.URL{Host: node}, nil)
+	if err != nil {
 		return nil, err
 	}
-	if c.js, err = jetstream.New(c.Conn.Conn); err != nil {
+	c.js, err = jetstream.New(c.Conn.Conn)
+	if err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil
@@ -99,7 +101,8 @@ func (c *conn) request(ctx context.Context, subject, body string, more func(*nat
 		err = c.PublishRequest(subject, answers.Subject, []byte(body))
 		for again := true; again && err == nil; {
 			var m *nats.Msg
-			if m, err = answers.NextMsgWithContext(ctx); err == nil {
+			m, err = answers.NextMsgWithContext(ctx)
+			if err == nil {
 				again, err = more(m)
 			}
 		}

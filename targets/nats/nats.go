@@ -153,7 +153,8 @@ func (s *system) checkNode(ctx context.Context, node string) error {
 	s.SetVersion("nats", c.ConnectedServerVersion())
 	// A cluster that has lost unsynced writes may have lost whole streams. They are created
 	// again, so that the final reads can show it. Creating changes nothing that exists.
-	if err = c.checkReplicas(ctx); errors.Is(err, jetstream.ErrStreamNotFound) || errors.Is(err, jetstream.ErrConsumerNotFound) {
+	err = c.checkReplicas(ctx)
+	if errors.Is(err, jetstream.ErrStreamNotFound) || errors.Is(err, jetstream.ErrConsumerNotFound) {
 		s.Log.Info("creating the streams", "cause", err)
 		return cmp.Or(s.createStreams(ctx, c.js), err)
 	}

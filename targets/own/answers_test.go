@@ -204,7 +204,8 @@ func TestSecrets(t *testing.T) {
 		t.Errorf("got %q, %v", id, err)
 	}
 	os.Unsetenv("KV_TOKEN")
-	if target, err = own.ReadFile(file); err != nil {
+	target, err = own.ReadFile(file)
+	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := target.Start(t.Context(), targets.Spec{Nodes: 1}); err == nil || !strings.Contains(err.Error(), "kv.yaml:2:26: headers.Authorization: ${KV_TOKEN} stands for a secret") {

@@ -100,12 +100,14 @@ func (c *clients) connect(ctx context.Context, node string) (requester, error) {
 func (c *clients) link(ctx context.Context, node string) (link, error) {
 	l := link{clients: c, url: c.s.endpoint(node), again: func(ctx context.Context) (net.Conn, error) { return c.dialNode(ctx, node) }}
 	var err error
-	if l.conn, err = l.again(ctx); err != nil || l.url != nil {
+	l.conn, err = l.again(ctx)
+	if err != nil || l.url != nil {
 		return l, err
 	}
 	v := variables{"address": l.conn.RemoteAddr().String()}
 	maps.Copy(v, c.spec.Levels)
-	if l.url, _, err = splitURL(v.replace(cmp.Or(c.s.url, "http://${address}"))); err != nil {
+	l.url, _, err = splitURL(v.replace(cmp.Or(c.s.url, "http://${address}")))
+	if err != nil {
 		return l, errors.Join(err, l.conn.Close())
 	}
 	return l, nil
@@ -160,7 +162,8 @@ func (c *clients) setUp(ctx context.Context, nodes []string) error {
 	all := slices.Concat(c.s.setup, tables)
 	for began, again := time.Now(), false; c.setups < len(all); {
 		err := c.askAny(ctx, nodes, all[c.setups], again)
-		if again = err != nil; err == nil {
+		again = err != nil
+		if err == nil {
 			c.setups, began = c.setups+1, time.Now()
 			continue
 		}

@@ -68,7 +68,8 @@ func New(c Config) (*Target, error) {
 		return nil, err
 	}
 	s.project, s.nodes = p, p.nodes
-	if s.port = cmp.Or(s.port, p.usualPort()); s.port == 0 {
+	s.port = cmp.Or(s.port, p.usualPort())
+	if s.port == 0 {
 		return nil, fmt.Errorf("%s publishes and exposes no port of %s; say which one the clients use", c.Compose, strings.Join(p.services, ", "))
 	}
 	return &Target{[]*system{s}}, nil

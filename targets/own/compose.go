@@ -109,7 +109,8 @@ func (s *composeStack) composeUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.hasData, err = s.copyStorage(ctx, copies); err != nil {
+	s.hasData, err = s.copyStorage(ctx, copies)
+	if err != nil {
 		return err
 	}
 	words, version1 := []string{"docker", "compose"}, false
@@ -220,7 +221,8 @@ func (s *composeStack) Ready(ctx context.Context) error {
 	}
 	var dead error
 	err := s.awaitAll(wait, s.view.Nodes, func() {
-		if dead = s.docker.Alive(ctx); dead != nil {
+		dead = s.docker.Alive(ctx)
+		if dead != nil {
 			cancel()
 		}
 	})

@@ -57,7 +57,8 @@ func parseCondition(text string) (c condition, ok bool) {
 	if m == nil || m[2]+m[3] == "" || m[1] != "" && m[2] != "" && m[3] != "" {
 		return c, false
 	}
-	if c = (condition{compare: m[1] + m[3], value: m[4], text: text}); m[2] != "" {
+	c = (condition{compare: m[1] + m[3], value: m[4], text: text})
+	if m[2] != "" {
 		c.path = strings.Split(m[2], ".")
 	}
 	return c, c.compare != "!!="

@@ -47,7 +47,8 @@ func startContainers(ctx context.Context, s *system, spec targets.Spec) (targets
 	groups := s.groups(spec.Nodes)
 	for i := range groups {
 		var err error
-		if groups[i].content, err = groups[i].readFiles(); err != nil {
+		groups[i].content, err = groups[i].readFiles()
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -259,7 +260,8 @@ func (c *clients) primaries(ctx context.Context, nodes []string) (all []string, 
 	var errs []error
 	for _, n := range nodes {
 		leads, err := c.askLeader(ctx, n)
-		if errs = append(errs, err); leads {
+		errs = append(errs, err)
+		if leads {
 			all = append(all, n)
 		}
 	}

@@ -53,7 +53,8 @@ func newKeySpace(now time.Time) keySpace {
 func (f keySpace) ownElements(all []int) []int {
 	some := []int{}
 	for _, e := range all {
-		if e -= f.base; e != probeKey && (f.base == 0 || e >= 0 && e < perRun) {
+		e -= f.base
+		if e != probeKey && (f.base == 0 || e >= 0 && e < perRun) {
 			some = append(some, e)
 		}
 	}
@@ -247,7 +248,8 @@ func (c *clients) probeNodes(ctx context.Context, nodes []string) error {
 	for _, n := range nodes {
 		err := c.probeNode(ctx, n)
 		if err == nil {
-			if err = c.checkOthers(ctx, n, nodes); err != nil {
+			err = c.checkOthers(ctx, n, nodes)
+			if err != nil {
 				return fmt.Errorf("try the operations before the run: %w", err)
 			}
 			c.probed = true

@@ -28,7 +28,8 @@ func (a arguments) fill(text string, write func(any) string) string {
 		if p == "" && filled.Len() == 0 {
 			return text
 		}
-		if filled.WriteString(before); p == "" {
+		filled.WriteString(before)
+		if p == "" {
 			return filled.String()
 		}
 		filled.WriteString(write(a.valueOf(p)))
@@ -94,7 +95,8 @@ func (a arguments) fillPath(path string) string {
 	var filled strings.Builder
 	for path != "" {
 		before, p, after := cutPlaceholder(path)
-		if filled.WriteString(before); p == "" {
+		filled.WriteString(before)
+		if p == "" {
 			break
 		}
 		name, _, _ := strings.Cut(strings.Trim(p, "{?}"), "|")

@@ -44,7 +44,8 @@ func TestProgramPreparesTheSystem(t *testing.T) {
 	for _, step := range []string{"n2 ready", "n1 setup", "n2 setup", "n1 leader", "n2 leader", "n1 cleanup"} {
 		node, f, _ := strings.Cut(step, " ")
 		var found bool
-		if _, rest, found = strings.Cut(rest, fmt.Sprintf("%s {\"f\":%q} 127.0.0.1:1,127.0.0.1:2\n", node, f)); !found {
+		_, rest, found = strings.Cut(rest, fmt.Sprintf("%s {\"f\":%q} 127.0.0.1:1,127.0.0.1:2\n", node, f))
+		if !found {
 			t.Fatalf("%s is missing, or too early, in:\n%s", step, asked)
 		}
 	}

@@ -167,7 +167,8 @@ func (p *project) usualPort() (best int) {
 			if slices.Contains(ports[:i], port) {
 				continue
 			}
-			if counts[port]++; counts[port] > counts[best] {
+			counts[port]++
+			if counts[port] > counts[best] {
 				best = port
 			}
 		}

@@ -36,7 +36,8 @@ func (s *system) claims(spec targets.Spec) targets.Claims {
 				all.Workloads = map[string]targets.Claim{}
 			}
 			its := s.firstClaim(spec.Levels, w)
-			if all.Workloads[w] = its.Operations; slices.Contains(transactional(), w) {
+			all.Workloads[w] = its.Operations
+			if slices.Contains(transactional(), w) {
 				all.Workloads[w] = its.Transactions
 			}
 		}
@@ -130,7 +131,8 @@ func (r *reader) settings(f yamlnode.Field) map[string][]string {
 func (r *reader) choices(f yamlnode.Field, kind string, names []string) (all []string) {
 	for _, item := range r.Items(f) {
 		name := r.Text(item)
-		if all = append(all, name); name != "" && !slices.Contains(names, name) {
+		all = append(all, name)
+		if name != "" && !slices.Contains(names, name) {
 			r.Errorf(item, "unknown %s %q%s; there are: %s", kind, name, suggest.Hint(name, names), strings.Join(names, ", "))
 		}
 	}

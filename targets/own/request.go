@@ -97,7 +97,8 @@ func (r *reader) request(f yamlnode.Field, v verb, known []string) *request {
 	}
 	if m := arrow.FindStringSubmatch(strings.TrimSpace(text)); m != nil && !r.s.protocol().statements {
 		var ok bool
-		if q.selector, ok = parseSelector(m[2]); !ok {
+		q.selector, ok = parseSelector(m[2])
+		if !ok {
 			r.Errorf(f, "want the field of the answer after the arrow, like \"-> data.value\", \"-> 0.value\" for the first item of a list, or \"-> rows[].id\" for all items, got %q", "-> "+m[2])
 		} else if len(q.field) > 0 && !q.answers {
 			r.Errorf(f, "this operation returns nothing, so \"-> %s\" has no meaning", m[2])
@@ -251,7 +252,8 @@ func readNumber(v json.RawMessage) (n int, ok bool, err error) {
 	if s := ""; json.Unmarshal(v, &s) == nil {
 		text = s
 	}
-	if n, err = strconv.Atoi(text); err != nil {
+	n, err = strconv.Atoi(text)
+	if err != nil {
 		err := fmt.Errorf("the answer %s is not a whole number", shorten(v))
 		var object map[string]json.RawMessage
 		if json.Unmarshal(v, &object) == nil && len(object) > 0 {

@@ -52,7 +52,8 @@ func (r *reader) readRole(content yamlnode.Field) {
 	}
 	fields := r.nodeFields()
 	fields["url"] = func(yamlnode.Field) {}
-	if r.Fields(content, fields); r.s.port == 0 && len(r.Errs) == 0 {
+	r.Fields(content, fields)
+	if r.s.port == 0 && len(r.Errs) == 0 {
 		r.Errorf(content, "the field port is missing: the port at which the nodes of this role answer")
 	}
 	if r.s.build != "" && (r.s.image != "" || r.s.recipe != nil) {

@@ -88,7 +88,8 @@ func (s selector) collect(v json.RawMessage, depth int, body []byte) (json.RawMe
 		return nil, fmt.Errorf("the answer has %s where a list should be", shorten(v))
 	}
 	for i := range items {
-		if items[i], err = s.descend(items[i], depth+1, body); err != nil {
+		items[i], err = s.descend(items[i], depth+1, body)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -79,7 +79,8 @@ func openMySQLTables(ctx context.Context, l link, node, schema string, levels ma
 // same name chooses among the values.
 func (r *reader) readDialect(f yamlnode.Field, levels *yamlnode.Field) {
 	s, name := r.s, r.Text(f)
-	if s.sql = dialects()[name]; s.sql == nil {
+	s.sql = dialects()[name]
+	if s.sql == nil {
 		r.Errorf(f, "want one of %s, got %s", strings.Join(slices.Sorted(maps.Keys(dialects())), ", "), yamlnode.Describe(f.Node))
 		return
 	}

@@ -49,7 +49,8 @@ func (r *reader) readStatement(_ yamlnode.Field, text string, q *request) bool {
 
 func (r *reader) readRedisCommand(f yamlnode.Field, text string, q *request) bool {
 	var err error
-	if q.command, err = splitCommand(text); err != nil {
+	q.command, err = splitCommand(text)
+	if err != nil {
 		r.Errorf(f, "%v", err)
 	} else if arrow.MatchString(text) && slices.Contains(q.command, "->") {
 		r.Errorf(f, "the answer of Redis has no fields; only ready, leader and setup take an arrow, like \"ROLE -> =master\" for the first value")

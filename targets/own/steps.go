@@ -68,7 +68,8 @@ func (r *reader) operation(f yamlnode.Field, v verb) *request {
 func (r *reader) readStep(f yamlnode.Field, v verb, known []string) (s step) {
 	text := r.Text(f)
 	if m := comparison.FindStringSubmatch(text); m != nil {
-		if r.checkPlaceholders(f, text, known); !v.conditional {
+		r.checkPlaceholders(f, text, known)
+		if !v.conditional {
 			r.Errorf(f, "this operation has no condition, so a comparison has no meaning")
 		}
 		return step{compare: m[1:]}
@@ -82,13 +83,15 @@ func (r *reader) readStep(f yamlnode.Field, v verb, known []string) (s step) {
 		r.Errorf(f, "want a request that reads and keeps values, like \"GET /kv/{key} -> rev=_rev\", or a comparison like \"{now} = {old}\"; only the last request may change data")
 		return s
 	}
-	if r.readRequest(f, m[1], s.read, known); s.read.writes {
+	r.readRequest(f, m[1], s.read, known)
+	if s.read.writes {
 		r.Errorf(f, "only the last request of an operation may change data, so this one cannot be a %s", strings.Fields(text)[0])
 	}
 	for _, kept := range strings.Fields(m[2]) {
 		name, field, _ := strings.Cut(kept, "=")
 		var ok bool
-		if s.keeps[name], ok = parseSelector(field); !ok {
+		s.keeps[name], ok = parseSelector(field)
+		if !ok {
 			r.Errorf(f, "want a field of the answer like rev=data.rev, got %q", kept)
 		}
 		if slices.Contains(r.placeholders(known), name) {
@@ -102,7 +105,8 @@ func (r *reader) readStep(f yamlnode.Field, v verb, known []string) (s step) {
 func (o operations) perform(ctx context.Context, q *request, args arguments) (reply, error) {
 	compared := false
 	for _, s := range q.before {
-		if compared = compared || s.read == nil; s.read == nil {
+		compared = compared || s.read == nil
+		if s.read == nil {
 			if a, b := args.valueOf(s.compare[0]), args.valueOf(s.compare[1]); a == nil || b == nil || plainText(a) != plainText(b) {
 				return reply{unmet: true}, nil
 			}

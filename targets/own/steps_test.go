@@ -105,7 +105,8 @@ func TestSteps(t *testing.T) {
 	elements := store[set.Store](t, conn)
 	err := errors.Join(elements.Add(ctx, 7), elements.Add(ctx, 8))
 	all, readErr := elements.ReadAll(ctx)
-	if slices.Sort(all); !slices.Equal(all, []int{7, 8}) || errors.Join(err, readErr) != nil {
+	slices.Sort(all)
+	if !slices.Equal(all, []int{7, 8}) || errors.Join(err, readErr) != nil {
 		t.Errorf("elements %v, %v, %v; want 7 and 8", all, err, readErr)
 	}
 

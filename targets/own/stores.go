@@ -241,7 +241,8 @@ func (l lists) sendTransaction(ctx context.Context, workload string, mops []txn.
 	}
 	done := make([]txn.Mop, len(mops))
 	for i, m := range mops {
-		if done[i] = m; m.F != "r" {
+		done[i] = m
+		if m.F != "r" {
 			continue
 		}
 		if len(answers[i]) != 3 {

@@ -183,7 +183,8 @@ func (r *reader) readSystem(root yamlnode.Field) {
 		{"url", func(f yamlnode.Field) { s.url = r.readURL(f); s.findScheme() }},
 		{"sql", func(f yamlnode.Field) { r.readDialect(f, given["levels"]) }},
 	} {
-		if fields[first.name] = func(yamlnode.Field) {}; given[first.name] != nil {
+		fields[first.name] = func(yamlnode.Field) {}
+		if given[first.name] != nil {
 			first.read(*given[first.name])
 		}
 	}

@@ -82,7 +82,8 @@ func (r *reader) readVariants(f yamlnode.Field, given map[string]*yamlnode.Field
 func (s *system) checkVariants() (err error) {
 	for _, v := range s.variants {
 		variant, wrong := s.at(map[string]string{v.level: v.value})
-		if err = errors.Join(err, wrong); wrong == nil {
+		err = errors.Join(err, wrong)
+		if wrong == nil {
 			s.secrets = append(s.secrets, variant.secrets...)
 		}
 	}

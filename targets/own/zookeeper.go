@@ -40,7 +40,8 @@ func (c zooKeeperConn) do(ctx context.Context, q *request, args arguments) (repl
 
 func (r *reader) readZooKeeperCommand(f yamlnode.Field, text string, q *request) bool {
 	var err error
-	if q.command, err = splitCommand(text); err == nil {
+	q.command, err = splitCommand(text)
+	if err == nil {
 		q.writes, err = zkclient.Check(q.command)
 	}
 	if err != nil {

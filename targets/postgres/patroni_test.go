@@ -48,7 +48,8 @@ func TestFailover(t *testing.T) {
 		if n == next {
 			continue
 		}
-		if err = c.Members.Transfer(ctx, n); err == nil {
+		err = c.Members.Transfer(ctx, n)
+		if err == nil {
 			next = n
 			break
 		}

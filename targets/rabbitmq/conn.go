@@ -47,10 +47,12 @@ func (s *system) connect(ctx context.Context, node string) (*conn, error) {
 	c := &conn{Wire: singleconn.NewWire(raw), confirms: s.Spec.Levels[levelConfirms] == "on"}
 	err = c.Until(ctx, func(context.Context) (err error) {
 		config := amqp.Config{SASL: []amqp.Authentication{&amqp.PlainAuth{Username: "guest", Password: "guest"}}, Vhost: "/", Locale: "en_US"}
-		if c.server, err = amqp.Open(c.Wire, config); err != nil {
+		c.server, err = amqp.Open(c.Wire, config)
+		if err != nil {
 			return err
 		}
-		if c.ch, err = c.server.Channel(); err != nil {
+		c.ch, err = c.server.Channel()
+		if err != nil {
 			return err
 		}
 		c.returned = c.ch.NotifyReturn(make(chan amqp.Return, 1))
@@ -119,7 +121,8 @@ func (c *conn) get(key int) (element int, tag uint64, err error) {
 func (c *conn) Dequeue(ctx context.Context, key int) (element int, ok bool, err error) {
 	err = c.call(ctx, func() (err error) {
 		for err == nil {
-			if element, c.held, err = c.get(key); element != marker {
+			element, c.held, err = c.get(key)
+			if element != marker {
 				break
 			}
 			err = c.ch.Ack(c.held, false)
@@ -133,7 +136,8 @@ func (c *conn) Dequeue(ctx context.Context, key int) (element int, ok bool, err 
 // come out again.
 func (c *conn) Acknowledge(ctx context.Context, _, _ int) error {
 	tag := c.held
-	if c.held = 0; tag == 0 {
+	c.held = 0
+	if tag == 0 {
 		return targets.NotApplied(errors.New("the connection holds no element"))
 	}
 	return c.call(ctx, func() error { return c.ch.Ack(tag, false) })

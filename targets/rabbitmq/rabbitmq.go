@@ -189,7 +189,8 @@ func (s *system) checkNode(ctx context.Context, node string) error {
 	if err := s.get(ctx, node, "nodes", &members); err != nil {
 		return err
 	}
-	if members = slices.DeleteFunc(members, func(m member) bool { return !m.Running }); len(members) != len(s.Members()) {
+	members = slices.DeleteFunc(members, func(m member) bool { return !m.Running })
+	if len(members) != len(s.Members()) {
 		return fmt.Errorf("it sees %d running nodes, want %d", len(members), len(s.Members()))
 	}
 	if !s.created {

@@ -137,7 +137,8 @@ func (s *system) removeKeys(ctx context.Context, node, pattern string) error {
 		if err != nil {
 			return err
 		}
-		if cursor, err = redis.String(page[0], nil); err != nil || cursor == "0" {
+		cursor, err = redis.String(page[0], nil)
+		if err != nil || cursor == "0" {
 			return err
 		}
 	}

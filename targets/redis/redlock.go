@@ -98,7 +98,8 @@ func (r *Redlock) sendToAll(ctx context.Context, c command, want func(any) bool)
 func (l *lockServer) execute(ctx context.Context, c command) (any, error) {
 	if l.s == nil || l.s.isClosed() {
 		var err error
-		if l.s, err = l.dial(ctx); err != nil {
+		l.s, err = l.dial(ctx)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -148,14 +148,16 @@ func call(ctx context.Context, conn any, text string) string {
 		var v int
 		var ok bool
 		v, ok, err = conn.(register.Store).Read(ctx, n[0])
-		if got = strconv.Itoa(v); !ok {
+		got = strconv.Itoa(v)
+		if !ok {
 			got = "absent"
 		}
 	case "write":
 		err = conn.(register.Store).Write(ctx, n[0], n[1])
 	case "cas":
 		var s register.Swap
-		if s, err = conn.(register.Store).CAS(ctx, n[0], n[1], n[2]); !s.Done {
+		s, err = conn.(register.Store).CAS(ctx, n[0], n[1], n[2])
+		if !s.Done {
 			got = "unmet"
 		}
 	case "add":

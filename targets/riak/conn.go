@@ -102,7 +102,8 @@ func (c *Conn) Read(ctx context.Context, key int) (v int, ok bool, err error) {
 		return o.mergeNumbers()
 	}
 	var m inMap
-	if ok, err = c.fetchData(ctx, typeMaps, registers, strconv.Itoa(key), &m); err != nil || !ok {
+	ok, err = c.fetchData(ctx, typeMaps, registers, strconv.Itoa(key), &m)
+	if err != nil || !ok {
 		return 0, false, err
 	}
 	v, err = number(m.V)

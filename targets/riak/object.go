@@ -62,7 +62,8 @@ func (c *Conn) fetch(ctx context.Context, bucket, key string) (object, error) {
 		o.values = []string{string(a.body)}
 		return o, nil
 	case http.StatusMultipleChoices:
-		if o.values, err = siblings(a); err != nil {
+		o.values, err = siblings(a)
+		if err != nil {
 			return o, targets.NotApplied(err)
 		}
 		return o, nil

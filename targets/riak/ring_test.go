@@ -122,7 +122,8 @@ func (r *fakeRing) admin(node string, args ...string) string {
 	case "cluster join":
 		return r.join(node, args[2])
 	case "cluster plan":
-		if r.shown = r.joining(); len(r.shown) == 0 {
+		r.shown = r.joining()
+		if len(r.shown) == 0 {
 			return "There are no staged changes\nok"
 		}
 		return "NOTE: Applying these changes will result in 1 cluster transition\n" + r.table() + "ok"
@@ -159,7 +160,8 @@ func (r *fakeRing) commit() string {
 	if len(r.shown) == 0 {
 		return "You must verify the plan with 'riak-admin cluster plan' before committing\nok"
 	}
-	if r.commits++; r.commits <= r.lost {
+	r.commits++
+	if r.commits <= r.lost {
 		r.shown = r.shown[:len(r.shown)-1]
 	}
 	for _, n := range r.shown {
@@ -239,7 +241,8 @@ func TestRing(t *testing.T) {
 				})
 				var last error
 				for range 50 {
-					if last = form(t.Context()); last == nil {
+					last = form(t.Context())
+					if last == nil {
 						break
 					}
 				}

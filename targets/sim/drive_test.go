@@ -110,7 +110,8 @@ func drive(t testing.TB, sc scenario) *run {
 	d.end = d.rt.Now() + sc.length
 	left := sc.clients + 1
 	finish := func() {
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			d.rt.Wake()
 		}
 	}

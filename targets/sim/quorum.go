@@ -273,7 +273,8 @@ func (n *quorumNode) onStored(id uint64) {
 	if q == nil || !q.wrote {
 		return
 	}
-	if q.acks++; q.acks == q.need {
+	q.acks++
+	if q.acks == q.need {
 		delete(n.open, id)
 		q.call.Reply(result{ok: true})
 	}

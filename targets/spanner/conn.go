@@ -76,7 +76,8 @@ func (c *Conn) readNumbers(ctx context.Context, table string, keys ...int) (map[
 	}
 	values := make(map[int]int, len(rs))
 	for _, r := range rs {
-		if values[r.key], err = r.number(); err != nil {
+		values[r.key], err = r.number()
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -92,7 +93,8 @@ func (c *Conn) readAll(ctx context.Context, table string) ([]int, error) {
 	}
 	all := make([]int, len(rs))
 	for i, r := range rs {
-		if all[i], err = r.number(); err != nil {
+		all[i], err = r.number()
+		if err != nil {
 			return nil, err
 		}
 	}

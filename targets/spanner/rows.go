@@ -41,7 +41,8 @@ func (r row) numberList() ([]int, error) {
 	list := make([]int, len(values))
 	for i, v := range values {
 		var err error
-		if list[i], err = parseNumber(v); err != nil {
+		list[i], err = parseNumber(v)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -27,7 +27,8 @@ func sdkFolder() string {
 			folders = append(folders, filepath.Join(root, inSDK))
 		}
 		if gcloud, err := exec.LookPath("gcloud"); err == nil {
-			if gcloud, err = filepath.EvalSymlinks(gcloud); err == nil {
+			gcloud, err = filepath.EvalSymlinks(gcloud)
+			if err == nil {
 				folders = append(folders, filepath.Join(filepath.Dir(filepath.Dir(gcloud)), inSDK))
 			}
 		}

@@ -183,7 +183,8 @@ var schema string
 // The function `statements` returns the statements of the schema.
 func statements() (all []string) {
 	for s := range strings.SplitSeq(schema, ";") {
-		if s = strings.TrimSpace(s); s != "" {
+		s = strings.TrimSpace(s)
+		if s != "" {
 			all = append(all, s)
 		}
 	}

@@ -107,7 +107,8 @@ func TestExactStaleness(t *testing.T) {
 	defer tick.Stop()
 	for v := 0; v != 8; <-tick.C {
 		var err error
-		if v, _, err = c.Read(targettest.Within(t, time.Second), 1); err != nil || time.Since(began) > 5*time.Second {
+		v, _, err = c.Read(targettest.Within(t, time.Second), 1)
+		if err != nil || time.Since(began) > 5*time.Second {
 			t.Fatalf("read %d, %v after %v", v, err, time.Since(began))
 		}
 	}

@@ -85,7 +85,8 @@ func (c *Conn) readLists(ctx context.Context, keys []int, mops []txn.Mop) ([]txn
 	}
 	lists := map[int][]int{}
 	for _, r := range rs {
-		if lists[r.key], err = r.numberList(); err != nil {
+		lists[r.key], err = r.numberList()
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -110,9 +111,13 @@ func (c *Conn) WriteTxn(ctx context.Context, mops []txn.Mop) ([]txn.Mop, error) 
 			m := &mops[i]
 			if m.F == "w" {
 				written[m.Key] = m.Value
-			} else if m.Value, m.Known = lookUp(written, m.Key); !m.Known {
-				if m.Value, m.Known, err = t.readNumber(ctx, "wr", m.Key); err != nil {
-					return err
+			} else {
+				m.Value, m.Known = lookUp(written, m.Key)
+				if !m.Known {
+					m.Value, m.Known, err = t.readNumber(ctx, "wr", m.Key)
+					if err != nil {
+						return err
+					}
 				}
 			}
 		}

@@ -374,7 +374,8 @@ func (s *suite) executions(t T, watcher io.Closer, p probe, x int) int {
 	var err error
 	for range 20 {
 		var n int
-		if n, err = p.count(Within(t, callLimit), watcher, x); err == nil {
+		n, err = p.count(Within(t, callLimit), watcher, x)
+		if err == nil {
 			return n
 		}
 		if !isRetriable(err) {

@@ -29,7 +29,8 @@ func pollUntil(ctx context.Context, l log.Store, key, last int) (all []log.Messa
 		var got []log.Message
 		got, err = l.Poll(ctx, key, from)
 		for _, m := range got {
-			if all, from = append(all, m), m.Offset+1; m.Value == last {
+			all, from = append(all, m), m.Offset+1
+			if m.Value == last {
 				return all, nil
 			}
 		}
@@ -79,10 +80,12 @@ func drain(ctx context.Context, q queue.Store, key int) (all []int, err error) {
 	for empty := false; !empty && err == nil; {
 		var element int
 		var ok bool
-		if element, ok, err = q.Dequeue(ctx, key); err == nil && ok {
+		element, ok, err = q.Dequeue(ctx, key)
+		if err == nil && ok {
 			all, err = append(all, element), q.Acknowledge(ctx, key, element)
 		} else if err == nil {
-			if empty, err = isEmpty(ctx, q, key); err == nil && !empty {
+			empty, err = isEmpty(ctx, q, key)
+			if err == nil && !empty {
 				err = pause(ctx, "wait until the queue is empty")
 			}
 		}

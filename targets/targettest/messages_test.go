@@ -30,7 +30,8 @@ func (q *laggingQueue) Acknowledge(context.Context, int, int) error {
 }
 
 func (q *laggingQueue) Empty(context.Context, int) (bool, error) {
-	if q.refusals--; q.refusals >= 0 {
+	q.refusals--
+	if q.refusals >= 0 {
 		return false, history.ErrNotApplied
 	}
 	return len(q.elements) == 0, nil

@@ -103,7 +103,8 @@ func (b bank) Check(ctx context.Context, h *history.History) (checker.Result, er
 	d := b.judgeReads(&found, reads)
 	var audited finding
 	if len(found.Anomalies) == 0 {
-		if audited, err = auditTransfers(ctx, h, transfers, reads, &found); err != nil {
+		audited, err = auditTransfers(ctx, h, transfers, reads, &found)
+		if err != nil {
 			return checker.Result{}, err
 		}
 	}
@@ -190,8 +191,11 @@ func (b bank) judgeReads(found *checker.Finds, reads []balancesRead) figures {
 	var example *balancesRead
 	if b.o.Total != nil {
 		d.Total = b.o.Total
-	} else if example = mostCommonTotal(reads); example != nil {
-		d.Total = example.total
+	} else {
+		example = mostCommonTotal(reads)
+		if example != nil {
+			d.Total = example.total
+		}
 	}
 	for i := range reads {
 		r := &reads[i]

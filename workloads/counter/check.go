@@ -303,7 +303,8 @@ func (k *check) describeUnknownAdds() string {
 }
 
 func (k *check) addAnomaly(kind, text string, calls ...*call) {
-	if k.d.Found[kind]++; k.d.Found[kind] > maxAnomalies {
+	k.d.Found[kind]++
+	if k.d.Found[kind] > maxAnomalies {
 		return
 	}
 	a := checker.Anomaly{Kind: kind, Text: text}

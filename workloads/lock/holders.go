@@ -161,7 +161,8 @@ func (h *holders) countHold(at, key int) {
 	if s.key != key {
 		return // the lock was replaced in the meantime
 	}
-	if s.holds++; s.holds >= h.perLock {
+	s.holds++
+	if s.holds >= h.perLock {
 		*s = slot{key: h.freshLock()}
 	}
 }

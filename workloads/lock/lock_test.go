@@ -37,7 +37,8 @@ func (m *memory) Acquire(_ context.Context, key int, owner string, lease time.Du
 		return 0, false, nil
 	}
 	m.owner[key], m.until[key] = owner, m.now+lease
-	if m.token[key]++; m.fenced {
+	m.token[key]++
+	if m.fenced {
 		return m.token[key], true, nil
 	}
 	return 0, true, nil

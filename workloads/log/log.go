@@ -82,7 +82,8 @@ func (c client) Invoke(ctx context.Context, op gen.Op) (json.RawMessage, error) 
 	case op.F == "send":
 		messages[0].Offset, err = c.store.Send(ctx, messages[0].Key, messages[0].Value)
 	case op.F == "txn":
-		if err = txns.SendAll(ctx, messages, commit); err == nil && !commit {
+		err = txns.SendAll(ctx, messages, commit)
+		if err == nil && !commit {
 			err = errAborted
 		}
 	default:

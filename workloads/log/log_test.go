@@ -133,7 +133,8 @@ func (b *broker) Poll(_ context.Context, key int, from int64) (got []log.Message
 	if b.bites("rewinds") {
 		from -= 3
 	}
-	if got = b.read(key, from, b.rng.IntN(1000)); len(got) > 1 && b.bites("skips") {
+	got = b.read(key, from, b.rng.IntN(1000))
+	if len(got) > 1 && b.bites("skips") {
 		got = got[1:]
 	}
 	if b.final && len(b.logs[key]) > 1000 { // a long read would never end
@@ -177,7 +178,8 @@ func run(w workloads.Workload, bug string, seed uint64, n int) *history.History 
 		Workers: p.Concurrency, Until: time.Hour,
 		Latency: func(gen.Op, int) time.Duration { return time.Duration(1+b.rng.IntN(5)) * time.Millisecond },
 		Answer: func(op gen.Op, worker int) (history.Kind, json.RawMessage) {
-			if calls++; clients[worker] == nil {
+			calls++
+			if clients[worker] == nil {
 				clients[worker], _ = w.NewClient(&member{broker: b})
 			}
 			b.final = calls > n

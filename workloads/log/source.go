@@ -160,7 +160,8 @@ func (f *final) Observe(worker int, e history.Event) {
 	}
 	advanced := false
 	if p.value != 0 {
-		if f.sending, advanced = false, e.Kind == history.OK; advanced {
+		f.sending, advanced = false, e.Kind == history.OK
+		if advanced {
 			f.last[p.key] = p.value
 		}
 	}

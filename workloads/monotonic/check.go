@@ -151,7 +151,8 @@ func decodeOps(h *history.History) ([]op, error) {
 		case p.F() != "inc" && p.F() != "read":
 			return nil, fmt.Errorf("event %d has f %q, want inc or read", e.Index, p.F())
 		case o.inc || p.Outcome() == history.OK:
-			if o.cells, err = decodeCells(e.Value); err != nil {
+			o.cells, err = decodeCells(e.Value)
+			if err != nil {
 				return nil, fmt.Errorf("event %d (%s %s): %w", e.Index, e.Kind, e.F, err)
 			}
 		}

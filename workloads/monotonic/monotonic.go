@@ -64,7 +64,8 @@ func (w *workload) Source(p workloads.Params) gen.Source {
 		}
 		at := rng.IntN(poolSize)
 		op := gen.Op{F: "inc", Value: gen.Keyed(pool[at], nil)}
-		if incs[at]++; incs[at] >= perKey {
+		incs[at]++
+		if incs[at] >= perKey {
 			pool[at], incs[at] = w.keys, 0
 			w.keys++
 		}

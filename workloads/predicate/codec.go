@@ -71,7 +71,8 @@ func decode(value json.RawMessage) ([]Mop, error) {
 	}
 	mops := make([]Mop, len(raw))
 	for i, r := range raw {
-		if mops[i], err = decodeMop(r); err != nil {
+		mops[i], err = decodeMop(r)
+		if err != nil {
 			return nil, fmt.Errorf("%w: decode micro-operation %d: %w", history.ErrNotApplied, i, err)
 		}
 	}

@@ -105,7 +105,8 @@ func (p *pool) nextTxn() []Mop {
 	for i := range mops {
 		at := p.rng.IntN(liveGroups)
 		g := p.groups[at]
-		if g.mops++; g.mops >= groupMops {
+		g.mops++
+		if g.mops >= groupMops {
 			p.groups[at] = p.newGroup()
 		}
 		writes := mix%onlyReads > 0 && (mix/onlyReads == 0 || p.rng.IntN(2) == 0)

@@ -74,7 +74,8 @@ func (c client) Invoke(ctx context.Context, op gen.Op) (json.RawMessage, error) 
 		case err == nil && ok:
 			return gen.Keyed(key, strconv.AppendInt(nil, int64(element), 10)), nil
 		case err == nil && op.F == "drain":
-			if ok, err = c.store.Empty(ctx, key); err == nil && !ok {
+			ok, err = c.store.Empty(ctx, key)
+			if err == nil && !ok {
 				err = errNotEmpty
 			}
 		}

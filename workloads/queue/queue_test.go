@@ -84,7 +84,8 @@ func (b *broker) Dequeue(_ context.Context, key int) (element int, ok bool, err 
 		if b.bug == "is a stack" {
 			slices.SortFunc(b.ready[key], func(x, y int) int { return y - x })
 		}
-		if ok = len(b.ready[key]) > 0; !ok {
+		ok = len(b.ready[key]) > 0
+		if !ok {
 			return
 		}
 		element, b.ready[key] = b.ready[key][0], b.ready[key][1:]

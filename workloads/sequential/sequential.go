@@ -90,7 +90,8 @@ func (s *putters) Observe(id int, e history.Event) {
 	if w == nil || e.F != "put" || e.Kind == history.Invoke {
 		return
 	}
-	if w.next++; e.Kind != history.OK || w.next == subkeys {
+	w.next++
+	if e.Kind != history.OK || w.next == subkeys {
 		delete(s.workers, id)
 	}
 }

@@ -412,7 +412,8 @@ func (c *check) judgeMissing(e *element, r *call, begin moment) {
 			c.d.Found["stale"]++
 		}
 	case fate == finalread.PossiblyLost && !c.o.Linearizable:
-		if c.d.Found["possibly-lost"]++; c.possible == "" {
+		c.d.Found["possibly-lost"]++
+		if c.possible == "" {
 			c.possible = fmt.Sprintf("element %s, %s, is in no final read, but %s was not read then",
 				e.text, e.explainKnown(), humanize.Name(c.end.Unread[0]))
 			if e.before != nil {
@@ -460,7 +461,8 @@ func (c *check) describeStaleNodes() string {
 		if lacks > len(which) {
 			which = append(which, "...")
 		}
-		if parts = append(parts, fmt.Sprintf("%s lacks %d (%s)", describeProcess(r), lacks, strings.Join(which, ", "))); len(parts) == maxAnomalies {
+		parts = append(parts, fmt.Sprintf("%s lacks %d (%s)", describeProcess(r), lacks, strings.Join(which, ", ")))
+		if len(parts) == maxAnomalies {
 			break
 		}
 	}
@@ -477,7 +479,8 @@ func (e *element) explainKnown() string {
 }
 
 func (c *check) addAnomaly(kind, text string, calls ...*call) {
-	if c.d.Found[kind]++; c.d.Found[kind] > maxAnomalies {
+	c.d.Found[kind]++
+	if c.d.Found[kind] > maxAnomalies {
 		return
 	}
 	a := checker.Anomaly{Kind: kind, Text: text, Events: []int{}}

@@ -83,7 +83,8 @@ func (watch) Check(ctx context.Context, h *history.History) (checker.Result, err
 	for _, p := range pairs {
 		switch {
 		case p.F() == "write":
-			if err = p.Repeats(); err == nil {
+			err = p.Repeats()
+			if err == nil {
 				err = c.addWrite(p)
 			}
 		case p.F() != "watch":

@@ -72,7 +72,8 @@ func TestHeapAndSorted(t *testing.T) {
 			h.Push(held[len(held)-1], key(held[len(held)-1]))
 			continue
 		}
-		if held = Sorted(held, key); !slices.IsSorted(held) || h.Pop() != held[0] {
+		held = Sorted(held, key)
+		if !slices.IsSorted(held) || h.Pop() != held[0] {
 			t.Fatalf("the heap does not begin like %v", held)
 		}
 		held = held[1:]

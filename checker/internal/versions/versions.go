@@ -77,7 +77,8 @@ func Read(ctx context.Context, t *history.Table, key int, init json.RawMessage, 
 			if old, new, pair := history.SplitPair(t.Value(key, p.Invoke)); pair {
 				to := r.numberOf(new)
 				from := r.numberOf(old)
-				if r.addWrite(to, from, op, p); ok {
+				r.addWrite(to, from, op, p)
+				if ok {
 					r.addObservation(from, op, p)
 				}
 			}

@@ -42,7 +42,8 @@ func (w *Network) probeBystanders(ctx context.Context, want cluster.LinkState, r
 	}
 	heard := slices.Concat(slices.Collect(maps.Values(answered))...)
 	if len(heard) < len(to)*len(answered) { // perhaps a bystander has ended in the meantime
-		if names, err = w.FindBystanders(ctx); err != nil {
+		names, err = w.FindBystanders(ctx)
+		if err != nil {
 			return err
 		}
 	}

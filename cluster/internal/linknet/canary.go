@@ -298,7 +298,8 @@ func (g *arrivals) arrived(p canaryPath) bool {
 // WaitForLinks waits until canaries arrive over all links of a new network. If
 // IPv6 does not work in time, the network no longer uses IPv6 canaries.
 func (w *Network) WaitForLinks(ctx context.Context, v6 bool) error {
-	if w.v6 = v6; v6 {
+	w.v6 = v6
+	if v6 {
 		if missing, err := w.awaitCanaries(ctx, settleTime6); err != nil {
 			w.v6 = false
 			w.log.Info("IPv6 does not work between the nodes; only IPv4 is probed", "missing", missing)

@@ -67,7 +67,8 @@ func (w *Network) countGaps(asked time.Time, committed bool) {
 		if slices.ContainsFunc(affectedLinks(w.want), concerns) {
 			w.gaps.counted[node] += now.Sub(since)
 		}
-		if w.gaps.since[node] = now; committed && !w.isAway(node) {
+		w.gaps.since[node] = now
+		if committed && !w.isAway(node) {
 			delete(w.gaps.since, node)
 		}
 	}

@@ -154,7 +154,8 @@ const sharedPorts = 64
 func (w *Network) AddLocalClients(ip netip.Addr) (err error) {
 	for w.port = CanaryPort; w.port < CanaryPort+sharedPorts; w.port++ {
 		var s *links.Station
-		if s, err = links.NewStation(cluster.Clients, netip.AddrPortFrom(ip, uint16(w.port))); err == nil {
+		s, err = links.NewStation(cluster.Clients, netip.AddrPortFrom(ip, uint16(w.port)))
+		if err == nil {
 			w.Gateways = []netip.Addr{ip}
 			w.clients.Store(&[]prober{localProber{s, w.port, w.Gateways}})
 			w.clocks.reset()

@@ -25,7 +25,8 @@ func Check(ctx context.Context, dir string, timeout time.Duration, memory int64)
 	r, err := readReport(ctx, dir)
 	if err != nil {
 		res := reports.Summarize(nil, nil)
-		if res.File, res.Reason = dir, err.Error(); ctx.Err() != nil {
+		res.File, res.Reason = dir, err.Error()
+		if ctx.Err() != nil {
 			return res, nil
 		}
 		return res, err
@@ -36,7 +37,8 @@ func Check(ctx context.Context, dir string, timeout time.Duration, memory int64)
 	res := reports.Summarize([]checker.Result{checker.Run(ctx, judge{r, memory}, nil)}, nil)
 	res.File, res.Model, res.Checked = dir, "etcd", time.Since(began)
 	for _, o := range r.ops {
-		if res.Operations.Total++; o.answered() {
+		res.Operations.Total++
+		if o.answered() {
 			res.Operations.OK++
 		} else {
 			res.Operations.Info++
@@ -65,7 +67,8 @@ func (j judge) Check(ctx context.Context, _ *history.History) (checker.Result, e
 	}
 	if c == nil {
 		var err error
-		if c, err = f.findOrder(ctx, k, j.memory); errors.Is(err, linearize.ErrMemory) {
+		c, err = f.findOrder(ctx, k, j.memory)
+		if errors.Is(err, linearize.ErrMemory) {
 			return checker.Result{}, errors.New("no two answers contradict each other, but the search ran out of memory; --memory gives it more")
 		} else if err != nil && ctx.Err() != nil {
 			return checker.Result{}, fmt.Errorf("no two answers contradict each other, but the search did not end: %w", ctx.Err())

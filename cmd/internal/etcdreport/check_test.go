@@ -169,7 +169,8 @@ func BenchmarkCheck(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				res := check(b, dir)
-				if b.ReportMetric(res.Checked.Seconds(), "s-judging"); res.Verdict != checker.Valid {
+				b.ReportMetric(res.Checked.Seconds(), "s-judging")
+				if res.Verdict != checker.Valid {
 					b.Fatal(res.Reason)
 				}
 			}

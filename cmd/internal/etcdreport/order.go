@@ -14,7 +14,8 @@ import (
 func (f *facts) findOrder(ctx context.Context, k *keys, memory int64) (*conflict, error) {
 	ops := make([]linearize.Op[*operation, struct{}], len(f.ops))
 	for i, o := range f.ops {
-		if ops[i].In, ops[i].Call, ops[i].Return = o, *o.Call, min(*o.Return, linearize.Never-1); !o.answered() {
+		ops[i].In, ops[i].Call, ops[i].Return = o, *o.Call, min(*o.Return, linearize.Never-1)
+		if !o.answered() {
 			ops[i].Return = linearize.Never
 		}
 	}

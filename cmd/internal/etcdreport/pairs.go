@@ -207,7 +207,8 @@ func (f *facts) add(c change) *conflict {
 	case maker != nil:
 		return contradict(kind, source{op: maker}, c.source, "A made revision %d and did not change %q, yet B says that this revision %s", c.revision, c.key, c.text())
 	}
-	if f.changes[keyAt{c.key, c.revision}] = c; c.gone || c.blind {
+	f.changes[keyAt{c.key, c.revision}] = c
+	if c.gone || c.blind {
 		return nil
 	}
 	p := put{c.key, c.value}
@@ -236,7 +237,8 @@ func (f *facts) findStale(k *keys) *conflict {
 	for _, v := range f.views {
 		for ; len(changes) > 0 && changes[0].revision <= v.revision; changes = changes[1:] {
 			c := changes[0]
-			if last[c.key] = c; c.gone {
+			last[c.key] = c
+			if c.gone {
 				certain.set(c.key, nil)
 			} else if !mayVanish[c.key] {
 				certain.set(c.key, &entry{})

@@ -31,7 +31,8 @@ func readRecords[T any](ctx context.Context, path string, strict bool, use func(
 		line, counted = line+bytes.Count(d.text[counted:at], []byte("\n")), at
 		return line
 	}
-	if d.peek(); d.at == len(d.text) {
+	d.peek()
+	if d.at == len(d.text) {
 		return fmt.Errorf("%s: want objects of JSON, found none", path)
 	}
 	for ; d.at < len(d.text) && ctx.Err() == nil; d.peek() {
@@ -42,8 +43,11 @@ func readRecords[T any](ctx context.Context, path string, strict bool, use func(
 			err = use(record, at)
 		} else if d.at >= len(d.text) {
 			err = errors.New("the file ends inside the object that begins here")
-		} else if at, err = lineAt(d.at), errors.New(d.problem); d.field != "" {
-			err = fmt.Errorf("field %s: %w", d.field[1:], err)
+		} else {
+			at, err = lineAt(d.at), errors.New(d.problem)
+			if d.field != "" {
+				err = fmt.Errorf("field %s: %w", d.field[1:], err)
+			}
 		}
 		if err != nil {
 			return fmt.Errorf("%s:%d: %w", path, at, err)
@@ -137,7 +141,8 @@ func (d *decoder) accept(c byte) bool {
 
 func (d *decoder) want(what string) bool {
 	got, _, _ := bytes.Cut(d.text[d.at:min(d.at+20, len(d.text))], []byte("\n"))
-	if d.problem = fmt.Sprintf("want %s, got %#q", what, got); !bytes.ContainsAny(d.text[d.at:], "}") {
+	d.problem = fmt.Sprintf("want %s, got %#q", what, got)
+	if !bytes.ContainsAny(d.text[d.at:], "}") {
 		d.at = len(d.text)
 	}
 	return false
@@ -160,7 +165,8 @@ func (d *decoder) quoted() (text []byte, ok bool) {
 		if c := d.text[end]; c == '\\' {
 			end, plain = end+1, false
 		} else if c == '"' {
-			if text = d.text[d.at+1 : end]; !plain {
+			text = d.text[d.at+1 : end]
+			if !plain {
 				var s string
 				if json.Unmarshal(d.text[d.at:end+1], &s) != nil {
 					break
@@ -196,7 +202,8 @@ func (d *decoder) value(v reflect.Value, s *shape) bool {
 	}
 	word := d.word()
 	if v.Kind() == reflect.Bool {
-		if v.SetBool(string(word) == "true"); !v.Bool() && string(word) != "false" {
+		v.SetBool(string(word) == "true")
+		if !v.Bool() && string(word) != "false" {
 			return d.want("true or false")
 		}
 	} else if n, err := strconv.ParseInt(string(word), 10, 64); err == nil && v.CanInt() {
@@ -243,7 +250,8 @@ func (d *decoder) list(v reflect.Value, s *shape) bool {
 	}
 	for more := d.peek() != ']'; more; more = d.accept(',') {
 		v.Grow(1)
-		if v.SetLen(v.Len() + 1); !d.value(v.Index(v.Len()-1), s.elem) {
+		v.SetLen(v.Len() + 1)
+		if !d.value(v.Index(v.Len()-1), s.elem) {
 			return false
 		}
 	}

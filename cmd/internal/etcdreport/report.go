@@ -204,7 +204,8 @@ func (o *operation) validate() error {
 func validateActions(actions []action) error {
 	for k := range actions {
 		a := &actions[k]
-		if a.Put.Value = a.Put.Value.hashed(); a.Type != rangeAction && a.Type != putAction && a.Type != deleteAction {
+		a.Put.Value = a.Put.Value.hashed()
+		if a.Type != rangeAction && a.Type != putAction && a.Type != deleteAction {
 			return fmt.Errorf("field Input.Txn: want the Type %s, %s or %s, got %q", rangeAction, putAction, deleteAction, a.Type)
 		}
 	}

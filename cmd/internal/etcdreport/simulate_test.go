@@ -35,7 +35,8 @@ func listOf(kvs map[string]keyValue, s span) *result {
 	r := &result{}
 	for _, key := range slices.Sorted(maps.Keys(kvs)) {
 		if key == s.Start || key > s.Start && key < s.End {
-			if r.Count++; s.Limit == 0 || r.Count <= s.Limit {
+			r.Count++
+			if s.Limit == 0 || r.Count <= s.Limit {
 				r.KVs = append(r.KVs, kvs[key])
 			}
 		}
@@ -82,7 +83,8 @@ func (s *server) execute(in request) *response {
 	out, events := &response{}, len(s.events)
 	switch in.Type {
 	case "range":
-		if out.Range = listOf(s.kvs, in.Range.span); in.Range.Revision > 0 {
+		out.Range = listOf(s.kvs, in.Range.span)
+		if in.Range.Revision > 0 {
 			out.Range = listOf(s.past[len(s.past)-1-int(s.revision-in.Range.Revision)], in.Range.span)
 		}
 	case "compact":
@@ -132,7 +134,8 @@ func simulate(seed uint64, n, lossy int) ([]*operation, []event) {
 		if !lost || s.r.IntN(2) == 0 {
 			o.Output = s.execute(o.Input)
 		}
-		if ops[i] = o; lost {
+		ops[i] = o
+		if lost {
 			o.Output, o.Return = &response{Error: "context deadline exceeded"}, o.Call
 		}
 	}

@@ -141,7 +141,8 @@ func (s *store) revoke(lease int64) {
 		}
 		return true
 	})
-	if s.leases = slices.Concat(s.leases[:at], s.leases[at+1:]); s.entries != before {
+	s.leases = slices.Concat(s.leases[:at], s.leases[at+1:])
+	if s.entries != before {
 		s.revision++
 	}
 }

@@ -52,7 +52,8 @@ func (t *tree) with(size, key int, e *entry) *tree {
 	default:
 		next.high = next.high.with(size-half, key-half, e)
 	}
-	if next.count = next.low.len() + next.high.len(); next.count == 0 {
+	next.count = next.low.len() + next.high.len()
+	if next.count == 0 {
 		return nil
 	}
 	return &next

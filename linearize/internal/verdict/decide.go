@@ -26,7 +26,8 @@ func decide[S any](ctx context.Context, p Part[S], shared bool) (Verdict, *searc
 			if !complete {
 				continue
 			}
-			if v.Order, err = p.replay(s.Start(), path); err == nil {
+			v.Order, err = p.replay(s.Start(), path)
+			if err == nil {
 				v.Legal = true
 				return v, s, nil
 			}
@@ -39,7 +40,8 @@ func decide[S any](ctx context.Context, p Part[S], shared bool) (Verdict, *searc
 		if ctx.Err() != nil {
 			err = context.Cause(ctx)
 		}
-		if v.Illegal = err == nil; p.Trails {
+		v.Illegal = err == nil
+		if p.Trails {
 			v.Order = s.Furthest()
 		}
 		return v, s, err
@@ -49,7 +51,8 @@ func decide[S any](ctx context.Context, p Part[S], shared bool) (Verdict, *searc
 // guided returns the problem for these operations, with the hint of the order.
 func (p Part[S]) guided(ops []search.Op) search.Problem[S] {
 	q := p.Problem
-	if q.Ops = ops; p.Order != nil {
+	q.Ops = ops
+	if p.Order != nil {
 		q.Prefer, q.Guided = func(op, _ int32) int64 { return p.Order[op] }, true
 	}
 	return q

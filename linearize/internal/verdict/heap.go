@@ -36,7 +36,8 @@ func watchHeap(ctx context.Context, base, limit int64, exhaust context.CancelCau
 			continue
 		}
 		runtime.GC()
-		if live = readMetric("/gc/heap/live:bytes"); live-base > limit {
+		live = readMetric("/gc/heap/live:bytes")
+		if live-base > limit {
 			exhaust(ErrMemory)
 			return
 		}

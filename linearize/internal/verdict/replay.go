@@ -56,7 +56,8 @@ func (p Part[S]) complete(s *search.Search[S]) (path []placed[S], ok bool) {
 					return true
 				}
 			}
-			if tried[op]++; tried[op] == tries {
+			tried[op]++
+			if tried[op] == tries {
 				late = append(late, op)
 			}
 			return tried[op] == tries
@@ -92,7 +93,8 @@ func (p Part[S]) replay(start S, path []placed[S]) ([]int32, error) {
 		if len(states) > 1 {
 			state = states[max(0, p.index(states, want))]
 		}
-		if states, want = p.Step(states[:0], state, next.op), next.state; len(states) == 0 || p.Stop.Load() {
+		states, want = p.Step(states[:0], state, next.op), next.state
+		if len(states) == 0 || p.Stop.Load() {
 			return nil, fmt.Errorf("replay linearization: the model refuses step %d, which it had accepted; Step must not modify its arguments, and Equal must tell different states apart", k+1)
 		}
 	}

@@ -90,7 +90,8 @@ func (t *trials[S]) number(state S) int32 {
 func (t *trials[S]) step(to []int32, from, op int32) []int32 {
 	next, known := t.next[step{from, op}]
 	if !known {
-		if t.calls--; t.calls < 0 {
+		t.calls--
+		if t.calls < 0 {
 			t.stop.Store(true)
 		}
 		for _, state := range t.part.Step(nil, t.states[from], t.at[op]) {
@@ -118,7 +119,8 @@ func (t *trials[S]) run(given, witness []int32) search.Outcome {
 	}
 	ops := make([]search.Op, len(t.at))
 	for k, op := range t.at {
-		if ops[k] = t.part.Ops[op]; !required[op] {
+		ops[k] = t.part.Ops[op]
+		if !required[op] {
 			ops[k].Crashed, ops[k].Optional = t.relaxed[op].Crashed, !t.relaxed[op].Crashed
 		}
 	}
@@ -137,7 +139,8 @@ func (t *trials[S]) run(given, witness []int32) search.Outcome {
 	}
 	s := search.New(p)
 	outcome := s.Run(0)
-	if t.steps -= s.Steps() + int64(len(ops)); t.part.Doubt != nil && t.part.Doubt() != nil {
+	t.steps -= s.Steps() + int64(len(ops))
+	if t.part.Doubt != nil && t.part.Doubt() != nil {
 		return search.Stopped
 	}
 	return outcome

@@ -54,7 +54,8 @@ func (s Statements) withLevels(statement string) (*gocql.Query, error) {
 	plain, serial := gocql.Quorum, gocql.Serial
 	for m := levelCommand.FindStringSubmatch(statement); m != nil; m = levelCommand.FindStringSubmatch(statement) {
 		level, err := gocql.ParseConsistencyWrapper(strings.ToUpper(m[2]))
-		switch statement = m[3]; {
+		statement = m[3]
+		switch {
 		case err != nil:
 			return nil, fmt.Errorf("read the consistency level: %w", err)
 		case m[1] == "":

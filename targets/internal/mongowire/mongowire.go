@@ -83,7 +83,8 @@ func Check(command string) error {
 }
 
 func parse(command string) (d bson.D, err error) {
-	if err = bson.UnmarshalExtJSON([]byte(command), false, &d); err == nil && len(d) == 0 {
+	err = bson.UnmarshalExtJSON([]byte(command), false, &d)
+	if err == nil && len(d) == 0 {
 		err = errors.New("the document is empty")
 	}
 	return d, err
@@ -145,10 +146,11 @@ func (c *Conn) readCursor(ctx context.Context, answer bson.Raw) ([]byte, error) 
 
 // run returns an *Error only if this error covers all that the command did.
 func (c *Conn) run(ctx context.Context, command bson.D) (answer bson.Raw, err error) {
-	if err = c.Until(ctx, func(context.Context) (err error) {
+	err = c.Until(ctx, func(context.Context) (err error) {
 		answer, err = c.exchange(command)
 		return err
-	}); err != nil {
+	})
+	if err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	var outcome struct {

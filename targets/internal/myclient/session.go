@@ -74,7 +74,8 @@ func openSession(ctx context.Context, conn net.Conn, l Login, prepare func(conte
 	}
 	ses := &Session{wire: wire}
 	err = wire.Until(ctx, func(ctx context.Context) (err error) {
-		if ses.conn, err = connector.Connect(ctx); err != nil {
+		ses.conn, err = connector.Connect(ctx)
+		if err != nil {
 			return err
 		}
 		return prepare(ctx, ses.conn)

@@ -69,7 +69,8 @@ func (s *Statements) lastRows(ctx context.Context, statement string) (column []s
 		if len(r.Columns()) == 0 {
 			continue
 		}
-		if column, err = firstColumn(r); err != nil {
+		column, err = firstColumn(r)
+		if err != nil {
 			return nil, err
 		}
 	}

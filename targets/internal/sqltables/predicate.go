@@ -79,7 +79,8 @@ func (c *Client) readMatching(ctx context.Context, t predicate.Test, writes bool
 		if err != nil {
 			return nil, fmt.Errorf("read key: %w", err)
 		}
-		if found[k], err = strconv.Atoi(row[1]); err != nil {
+		found[k], err = strconv.Atoi(row[1])
+		if err != nil {
 			return nil, fmt.Errorf("read value: %w", err)
 		}
 	}

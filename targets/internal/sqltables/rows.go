@@ -20,7 +20,8 @@ func (c *Client) Transfer(ctx context.Context, from, to, amount int) (done bool,
 			}
 			balances = append(balances, b[0])
 		}
-		if done = balances[0] >= amount; !done {
+		done = balances[0] >= amount
+		if !done {
 			return false, nil
 		}
 		const update = "UPDATE accounts SET balance = $1 WHERE id = $2"
@@ -38,7 +39,8 @@ func (c *Client) Balances(ctx context.Context) ([]int, error) {
 	halves := make([][]int, 2)
 	err := c.session.Transact(ctx, func() (commit bool, err error) {
 		for half := range halves {
-			if halves[half], err = c.queryNumbers(ctx, c.dialect.Half, half); err != nil {
+			halves[half], err = c.queryNumbers(ctx, c.dialect.Half, half)
+			if err != nil {
 				return false, err
 			}
 		}

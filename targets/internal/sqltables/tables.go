@@ -116,7 +116,8 @@ func (c *Client) queryNumbers(ctx context.Context, sql string, args ...any) ([]i
 	}
 	all := make([]int, len(rows))
 	for i, row := range rows {
-		if all[i], err = strconv.Atoi(row[0]); err != nil {
+		all[i], err = strconv.Atoi(row[0])
+		if err != nil {
 			return nil, fmt.Errorf("read number: %w", err)
 		}
 	}

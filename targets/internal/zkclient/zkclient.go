@@ -166,7 +166,8 @@ func (c *Conn) describeServer(ctx context.Context) (map[string]any, error) {
 	defer conn.Close()
 	var text []byte
 	err = singleconn.NewWire(conn).Until(ctx, func(context.Context) (err error) {
-		if _, err = io.WriteString(conn, "srvr"); err == nil {
+		_, err = io.WriteString(conn, "srvr")
+		if err == nil {
 			text, err = io.ReadAll(io.LimitReader(conn, 1<<16))
 		}
 		return err

@@ -29,7 +29,8 @@ func (d *decider) shrinkElement(f illegalElement) []int32 {
 		if d.Ops[i].Call > d.Ops[f.failed].Return || d.kinds[i] == anything {
 			continue
 		}
-		if all = append(all, i); d.Ops[i].Call < first {
+		all = append(all, i)
+		if d.Ops[i].Call < first {
 			from = len(all)
 		}
 	}
@@ -37,7 +38,8 @@ func (d *decider) shrinkElement(f illegalElement) []int32 {
 	if part == nil {
 		part = all
 	}
-	if part = d.minimizePart(part, f); len(part) <= maxPart {
+	part = d.minimizePart(part, f)
+	if len(part) <= maxPart {
 		return part
 	}
 	snap := d.shortenOps(all, from, func(ops []int32, at int) ([]int32, int32) { return d.tailAfterFlips(f, ops, at), -1 })
@@ -200,7 +202,8 @@ func (d *decider) explainElement(f illegalElement) string {
 	if last < 0 {
 		return text + nothing
 	}
-	if text += fmt.Sprintf("{%d} had %s it", last, did); d.Ops[last].Return < d.Ops[x].Call {
+	text += fmt.Sprintf("{%d} had %s it", last, did)
+	if d.Ops[last].Return < d.Ops[x].Call {
 		text += fmt.Sprintf(" and returned {%d<%d} before", last, x)
 	}
 	if len(f.flips) > 1 {

@@ -162,7 +162,8 @@ func simulateSet(r *rand.Rand, n, c, elements int, crash, unknown float64) []op 
 		o := op{In: In{Verb: Verb(r.IntN(3)), V: int32(r.IntN(elements))}, Call: now, Return: now + 1 + r.Int64N(int64(40*c))}
 		at := now + r.Int64N(o.Return-now+1)
 		free[k] = o.Return
-		if o.Crashed = o.In.Verb != Contains && r.Float64() < crash; o.Crashed {
+		o.Crashed = o.In.Verb != Contains && r.Float64() < crash
+		if o.Crashed {
 			o.Return, free[k] = spec.Never, now
 		}
 		ops = append(ops, o)
@@ -343,7 +344,8 @@ func TestBusy(t *testing.T) {
 			}
 		}
 		f := Decide(ops, spec.Budget{Steps: 1_000_000})
-		if count[f.Outcome]++; f.Outcome == spec.Illegal || f.Outcome == spec.Undecided && f.Why == "" {
+		count[f.Outcome]++
+		if f.Outcome == spec.Illegal || f.Outcome == spec.Undecided && f.Why == "" {
 			t.Fatalf("a correct set is %v", f)
 		}
 		if f.Outcome != spec.Legal {
@@ -353,7 +355,8 @@ func TestBusy(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if t.Log(count); count[spec.Legal] == 0 || count[spec.Undecided] == 0 {
+	t.Log(count)
+	if count[spec.Legal] == 0 || count[spec.Undecided] == 0 {
 		t.Error("one-sided")
 	}
 }

@@ -64,7 +64,8 @@ func (d *decider) searchElement(e element) outcome {
 		if s.crowded {
 			return outcome{failed: -1, why: "more than 64 operations on one element, with unknown answers, were in flight"}
 		}
-		if s.now = d.Ops[x].Return; d.kinds[x] == anything {
+		s.now = d.Ops[x].Return
+		if d.kinds[x] == anything {
 			continue
 		}
 		last := s.frontier
@@ -73,7 +74,8 @@ func (d *decider) searchElement(e element) outcome {
 			s.completeOp(w, x)
 		}
 		s.pruneBranches()
-		if d.steps -= int64(len(s.next)); d.steps < 0 || len(s.next) > maxFrontier {
+		d.steps -= int64(len(s.next))
+		if d.steps < 0 || len(s.next) > maxFrontier {
 			return outcome{failed: -1, why: spec.OutOfSteps}
 		}
 		if len(s.next) == 0 {
@@ -221,7 +223,8 @@ func (s *searcher) tryFlips(w branch, to int, then func(branch)) {
 }
 
 func (s *searcher) applyFlip(w branch, i int32) branch {
-	if w.there = s.kinds[i].stateAfter(); s.kinds[i].maybe() {
+	w.there = s.kinds[i].stateAfter()
+	if s.kinds[i].maybe() {
 		w.took[w.there]++
 	} else {
 		w.used |= 1 << s.bits[i]

@@ -131,7 +131,8 @@ func (d *decider) checkEarlierReads(wrong map[int32]bool) (found []violation) {
 		for ; end < len(limits) && limits[end].rise < left; end++ {
 			left -= limits[end].rise
 		}
-		if limits = slices.Delete(limits, k, end); k < len(limits) {
+		limits = slices.Delete(limits, k, end)
+		if k < len(limits) {
 			limits[k].rise -= left
 		} else {
 			highest += left
@@ -173,7 +174,8 @@ func (d *decider) prove(v violation, from int32) (p proof) {
 	})
 	against = ranks.Sorted(spec.ByReturn(d.Ops, against), func(i int32) int64 { return d.Ops[i].In.Delta * v.need })
 	for n := 0; ; n++ {
-		if p.must, p.holds = against[:n], (start.Out+p.most+p.least)*v.need < clamp(read.Out)*v.need; p.holds || n == len(against) {
+		p.must, p.holds = against[:n], (start.Out+p.most+p.least)*v.need < clamp(read.Out)*v.need
+		if p.holds || n == len(against) {
 			return p
 		}
 		p.least += d.Ops[against[n]].In.Delta

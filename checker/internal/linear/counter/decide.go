@@ -30,7 +30,8 @@ func Decide(ops []spec.Op[In, int64], b spec.Budget) spec.Finding[int64] {
 		return f
 	}
 	d := &decider{Timeline: spec.NewTimeline(ops, ranks.Upto(len(ops)))}
-	if d.Ops = ops; !d.compareAmounts() {
+	d.Ops = ops
+	if !d.compareAmounts() {
 		return spec.Finding[int64]{Outcome: spec.Inapplicable, Why: "the sum of all adds overflows"}
 	}
 	order, legal := d.findOrder(b)
@@ -62,7 +63,8 @@ func (d *decider) compareAmounts() bool {
 	total := int64(0)
 	for n, i := range spec.Where(d.Ops, changes) {
 		delta := d.Ops[i].In.Delta
-		if total += max(delta, -delta); delta < -largest || delta > largest || total > largest {
+		total += max(delta, -delta)
+		if delta < -largest || delta > largest || total > largest {
 			return false
 		}
 		if n == 0 {
@@ -169,7 +171,8 @@ func (s *sweep) reachSum(sum int64) bool {
 
 // subset extends `chosen` by open adds that make up the missing sum, or returns nil.
 func (s *sweep) subset(open []int32, missing int64, chosen []int32, steps *int) []int32 {
-	if *steps--; missing == 0 {
+	*steps--
+	if missing == 0 {
 		return chosen
 	} else if *steps < 0 {
 		return nil

@@ -132,7 +132,8 @@ func TestSimulated(t *testing.T) {
 			ops := spectest.Simulate(r, counter.Model(), randomAdds(amounts...), shape)
 			f := decide(ops)
 			if f.Outcome == spec.Inapplicable && len(amounts) > 1 {
-				if f = wgl.Decide(counter.Model(), ops, spec.Budget{Steps: 1e7}); f.Outcome != spec.Legal {
+				f = wgl.Decide(counter.Model(), ops, spec.Budget{Steps: 1e7})
+				if f.Outcome != spec.Legal {
 					t.Errorf("%v, seed %d: the search finds %v %s", amounts, seed, f.Outcome, f.Why)
 				}
 				continue
@@ -148,7 +149,8 @@ func TestSimulated(t *testing.T) {
 				i++
 			}
 			ops[i].Out += amounts[0] * []int64{40, -40}[seed%2] * int64(1+seed)
-			if f = decide(ops); f.Outcome != spec.Illegal || len(f.Conflicts) == 0 {
+			f = decide(ops)
+			if f.Outcome != spec.Illegal || len(f.Conflicts) == 0 {
 				t.Fatalf("%v, seed %d, planted: %v %s", amounts, seed, f.Outcome, f.Why)
 			}
 			for _, c := range f.Conflicts {
@@ -248,7 +250,8 @@ func FuzzDecide(f *testing.F) {
 				o.Out = int64(data[1]%8) - 2
 			}
 			o.Return = o.Call + int64(data[3]%32)
-			if o.Crashed = data[0] >= 200; o.Crashed {
+			o.Crashed = data[0] >= 200
+			if o.Crashed {
 				o.Return, o.Out = spec.Never, 0
 			}
 			ops = append(ops, o)

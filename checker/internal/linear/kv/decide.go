@@ -67,7 +67,8 @@ func Decide(ops []Op, b spec.Budget) spec.Finding[Out] {
 func nextPlan(plan, open []int) []int {
 	plan = append(slices.Clone(plan), make([]int, max(0, len(open)-len(plan)))...)[:len(open)]
 	for k := len(plan) - 1; k >= 0; k-- {
-		if plan[k]++; plan[k] < open[k] {
+		plan[k]++
+		if plan[k] < open[k] {
 			return plan[:k+1]
 		}
 	}

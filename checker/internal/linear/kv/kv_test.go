@@ -144,7 +144,8 @@ func TestImpossible(t *testing.T) {
 			t.Errorf("second piece %q: %v %+v", again, f.Outcome, f.Conflicts)
 		}
 		needs := kv.Needs(ops)
-		if slices.Sort(needs[2]); len(needs[3]) > 0 || !slices.Equal(needs[2], []int32{0, 1}) {
+		slices.Sort(needs[2])
+		if len(needs[3]) > 0 || !slices.Equal(needs[2], []int32{0, 1}) {
 			t.Errorf("second piece %q: needs %v", again, needs)
 		}
 	}

@@ -66,7 +66,8 @@ func (w *holdFinder) decide() spec.Finding[Out] {
 		}
 	}
 	lasting = ranks.Sorted(lasting, w.momentOf)
-	if w.checkLasting(lasting); !w.Refuted() {
+	w.checkLasting(lasting)
+	if !w.Refuted() {
 		w.scheduleBrief(lasting, brief)
 	}
 	if w.Refuted() {

@@ -421,7 +421,8 @@ func FuzzDecide(f *testing.F) {
 		for ; len(data) >= 4 && len(ops) < 12; data = data[4:] {
 			o := op{In: lock.In{Verb: lock.Verb(data[0] % 2), Owner: int32(data[0] / 2 % 4)}, Call: int64(data[2] % 32)}
 			o.Return, o.Out.Token = o.Call+int64(data[3]%16), int64(data[1]%5)
-			if o.Crashed = data[0] >= 200; o.Crashed {
+			o.Crashed = data[0] >= 200
+			if o.Crashed {
 				o.Return, o.Out = spec.Never, lock.Out{}
 			}
 			ops = append(ops, o)

@@ -73,7 +73,8 @@ func findHolds(l Lock, ops []op, b spec.Budget) *holdFinder {
 			o = &owner{held: none, latest: none}
 			owners, byName[ops[i].In.Owner] = append(owners, o), o
 		}
-		if w.addOp(o, i); w.why != "" || b.Stopped() {
+		w.addOp(o, i)
+		if w.why != "" || b.Stopped() {
 			return w
 		}
 		o.latest = i

@@ -153,7 +153,8 @@ func TestRegisters(t *testing.T) {
 	}
 	mutate := func(r *rand.Rand, in []objects.Step, out objects.Lists) objects.Lists {
 		changed, k := make(objects.Lists, len(in)), r.IntN(len(in))
-		if copy(changed, out); r.IntN(6) == 0 {
+		copy(changed, out)
+		if r.IntN(6) == 0 {
 			return changed[:k]
 		}
 		changed[k] = objects.Lists{nil, {}, {0}, {1}}[r.IntN(4)]

@@ -162,7 +162,8 @@ func (d *addGet) addLevel(run []int32) {
 		case v*d.sign < 0:
 			d.Refute(fmt.Sprintf("{%d} returned %d, but all adds have the opposite sign", i, v), i)
 		case !changes(o):
-			if d.group[i] = 3*k + 2; next.add < 0 {
+			d.group[i] = 3*k + 2
+			if next.add < 0 {
 				next.knownBy = i
 			}
 		case next.add >= 0:
@@ -265,7 +266,8 @@ func AddGetNeeds(ops []spec.Op[AddIn, AddOut]) [][]int32 {
 		if d.group[i] == leftOut {
 			continue
 		}
-		if needs[i] = last; changes(&ops[i]) {
+		needs[i] = last
+		if changes(&ops[i]) {
 			last = []int32{i}
 		}
 	}

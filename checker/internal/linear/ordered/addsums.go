@@ -86,7 +86,8 @@ func (s *gapSearch) fillFirst(gaps []int32, pools []pool, left int64) bool {
 	for len(pools) > 0 && pools[0].amount > left {
 		pools = pools[1:]
 	}
-	if s.steps--; s.steps < 0 || s.b.Stopped() || len(pools) == 0 {
+	s.steps--
+	if s.steps < 0 || s.b.Stopped() || len(pools) == 0 {
 		return false
 	}
 	p, deadline := &pools[0], s.Ops[s.levels[gaps[0]].deadline].Return
@@ -95,7 +96,8 @@ func (s *gapSearch) fillFirst(gaps []int32, pools []pool, left int64) bool {
 		most++
 	}
 	for n := most; n >= before; n-- {
-		if p.used = n; s.fillFirst(gaps, pools[1:], left-int64(n-before)*p.amount) {
+		p.used = n
+		if s.fillFirst(gaps, pools[1:], left-int64(n-before)*p.amount) {
 			for _, i := range p.adds[before:n] {
 				s.group[i] = 3 * gaps[0]
 			}
@@ -110,7 +112,8 @@ func (d *addGet) reportNoSum(gaps []int32) {
 	last := d.levels[gaps[len(gaps)-1]]
 	of := slices.DeleteFunc(slices.Clone(d.crashed), func(i int32) bool { return d.Ops[i].Call > d.Ops[last.deadline].Return })
 	for _, l := range d.levels[:gaps[len(gaps)-1]+1] {
-		if of = append(of, l.add); l.gap > 0 {
+		of = append(of, l.add)
+		if l.gap > 0 {
 			of = append(of, l.knownBy, l.deadline)
 		}
 	}

@@ -63,7 +63,8 @@ func (c *collection[In, Out]) isSound(r int32) (known int, sound bool) {
 			c.reportUnsound(r, v)
 			return 0, false
 		}
-		if lastRead[slot] = r + 1; level[slot] > 0 {
+		lastRead[slot] = r + 1
+		if level[slot] > 0 {
 			known++
 		}
 	}

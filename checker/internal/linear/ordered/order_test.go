@@ -184,7 +184,8 @@ func (o object[S, In, Out]) testLarge(t *testing.T) {
 			t.Fatal(err)
 		}
 		o.plant(r, ops)
-		if f = o.Decide(ops); f.Outcome != spec.Illegal {
+		f = o.Decide(ops)
+		if f.Outcome != spec.Illegal {
 			t.Fatalf("history %d: planted violation not found: %v", i, f.Outcome)
 		}
 		for _, c := range f.Conflicts {
@@ -236,7 +237,8 @@ func simulate[In, Out any](r *rand.Rand, n, c int, crash float64, draw func(i in
 		o := spec.Op[In, Out]{In: draw(i), Call: now, Return: now + 1 + r.Int64N(int64(40*c))}
 		at := now + r.Int64N(o.Return-now+1)
 		free[k] = o.Return
-		if o.Crashed = r.Float64() < crash; o.Crashed {
+		o.Crashed = r.Float64() < crash
+		if o.Crashed {
 			o.Return, free[k] = spec.Never, now
 		}
 		ops = append(ops, o)

@@ -56,7 +56,8 @@ func (d *decider) orderValues() []int32 {
 	free := make([]uint8, len(values)) // by value: 1 if its enqueue or its dequeue need not wait for a remaining value, 2 if neither must wait, 3 if the value was taken
 	var ready []int32
 	release := func(i int32) {
-		if free[i]++; free[i] == 2 {
+		free[i]++
+		if free[i] == 2 {
 			ready = append(ready, i)
 		}
 	}
@@ -138,7 +139,8 @@ func (d *decider) orderBag() []int32 {
 		if n > 0 {
 			v.in0 = max(v.in0, d.at[n-1])
 		}
-		if add(v.enq, v.in0, 3*n); v.deq >= 0 {
+		add(v.enq, v.in0, 3*n)
+		if v.deq >= 0 {
 			add(v.deq, v.out0, 3*n+1)
 		}
 	}

@@ -79,7 +79,8 @@ func (d *decider) reportNotEmpty(e int32, chain []int32) {
 		among, names = append(among, v.enq, v.deq), append(names, fmt.Sprintf("{=%d}", d.Ops[v.enq].In.V))
 		if v.isStuck() {
 			k := d.stuckRank(i)
-			if most = max(most, k); k < len(d.crashed) && d.Ops[d.crashed[k]].Call <= d.Ops[e].Return {
+			most = max(most, k)
+			if k < len(d.crashed) && d.Ops[d.crashed[k]].Call <= d.Ops[e].Return {
 				among = append(among, d.crashed[k])
 			}
 		}

@@ -19,7 +19,8 @@ func (d *decider) placeEmpty() {
 		for at = max(at, d.Ops[e].Call); len(values) > 0 && d.values[values[0]].in1 < at; values = values[1:] {
 			at = max(at, d.values[values[0]].out0)
 		}
-		if d.at = append(d.at, at); at > d.Ops[e].Return {
+		d.at = append(d.at, at)
+		if at > d.Ops[e].Return {
 			wrong = append(wrong, e)
 		}
 	}
@@ -36,7 +37,8 @@ func (d *decider) placeEmpty() {
 			told[chain[0]] = true
 		}
 		d.reportNotEmpty(e, chain)
-		if reported++; reported == spec.MaxConflicts {
+		reported++
+		if reported == spec.MaxConflicts {
 			return
 		}
 	}
@@ -53,7 +55,8 @@ func (d *decider) coveringChain(e int32, longest []int32) []int32 {
 		n := sort.Search(len(d.byIn1), func(k int) bool { return d.values[d.byIn1[k]].in1 >= at })
 		i := longest[n-1]
 		chain = append(chain, i)
-		if at = d.values[i].out0; at > d.Ops[e].Return {
+		at = d.values[i].out0
+		if at > d.Ops[e].Return {
 			return chain
 		}
 	}

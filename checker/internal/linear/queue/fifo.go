@@ -67,13 +67,15 @@ func Decide(ops []spec.Op[In, Out], ordered bool, b spec.Budget) spec.Finding[Ou
 	}
 	d := newDecider(ops, ordered, b)
 	if !d.enqueues.Unique {
-		if d.findNeverEnqueued(); d.Refuted() {
+		d.findNeverEnqueued()
+		if d.Refuted() {
 			return d.Finding()
 		}
 		return spec.Finding[Out]{Outcome: spec.Inapplicable, Why: "a value is enqueued twice"}
 	}
 	for _, pass := range []func(){d.buildValues, d.matchCrashed, d.findOvertaken, d.placeEmpty} {
-		if pass(); b.Stopped() {
+		pass()
+		if b.Stopped() {
 			return spec.Finding[Out]{Why: spec.OutOfTime}
 		}
 	}

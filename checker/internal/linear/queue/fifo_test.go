@@ -239,7 +239,8 @@ func simulateQueue(r *rand.Rand, n, c int, crash float64, ordered, empty bool) [
 		}
 		at := now + r.Int64N(o.Return-now+1)
 		free[k] = o.Return
-		if o.Crashed = r.Float64() < crash; o.Crashed {
+		o.Crashed = r.Float64() < crash
+		if o.Crashed {
 			o.Return, free[k] = spec.Never, now
 		}
 		ops = append(ops, o)

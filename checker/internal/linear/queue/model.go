@@ -124,7 +124,8 @@ func (b bag) apply(in In, out Out) bool {
 	case b[out.V] == 0:
 		return false
 	}
-	if b[out.V]--; b[out.V] == 0 {
+	b[out.V]--
+	if b[out.V] == 0 {
 		delete(b, out.V)
 	}
 	return true

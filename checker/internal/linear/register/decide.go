@@ -135,7 +135,8 @@ func (p *part) findConflicts(v verdict, b spec.Budget) []spec.Conflict {
 			break
 		}
 		p = p.withoutEffects(last, v.translation)
-		if v = p.decide(v.translation, brief, true); v.Outcome != spec.Illegal {
+		v = p.decide(v.translation, brief, true)
+		if v.Outcome != spec.Illegal {
 			break
 		}
 	}
@@ -159,7 +160,8 @@ func (p *part) illegalParts(v verdict, most int, b spec.Budget) (parts []*part) 
 			used[i] = true
 		}
 		if s := p.only(c.Ops, c.Blind); s.isIllegal(b) {
-			if parts = append(parts, s); len(parts) == most {
+			parts = append(parts, s)
+			if len(parts) == most {
 				break
 			}
 		}
@@ -180,7 +182,8 @@ func (p *part) withoutEffects(ids map[int32]bool, t *translation) *part {
 		if ids[p.idOf(int32(i))] || orphan && !s.writes {
 			continue
 		}
-		if kept = append(kept, int32(i)); orphan {
+		kept = append(kept, int32(i))
+		if orphan {
 			blind = append(blind, int32(i))
 		}
 	}

@@ -135,7 +135,8 @@ func (t *translation) describeOpaque(whole []Op) string {
 	failed := t.opaque[0]
 	setter, began, expected := t.steps[failed].source, "", 0
 	if setter >= 0 {
-		if expected = 1; t.ops[setter].Return < t.ops[failed].Call {
+		expected = 1
+		if t.ops[setter].Return < t.ops[failed].Call {
 			began = fmt.Sprintf(", although it began {%d<%d} after {%d} had returned", setter, failed, setter)
 		}
 	}

@@ -40,7 +40,8 @@ func (l load) simulateOps() ([]register.Op, int) {
 	for i := range ops { // remove operations without an effect
 		if o := &ops[i]; o.In.Verb != register.Read && o.In.A == 0 && o.In.B == 0 {
 			next++
-			if o.In.A = next; o.In.Verb == register.CAS {
+			o.In.A = next
+			if o.In.Verb == register.CAS {
 				o.In.A, o.In.B = next/2, next
 			}
 		}
@@ -108,7 +109,8 @@ func (l load) answerOps(ops []register.Op, effects []effect, r *rand.Rand) (next
 		default:
 			next++
 			o.In.B = next
-			switch out.OK = o.In.A == value; {
+			out.OK = o.In.A == value
+			switch {
 			case out.OK:
 				value = next
 			case l.opaque:

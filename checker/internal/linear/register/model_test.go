@@ -137,7 +137,8 @@ func TestRefuteWithRepeatedValues(t *testing.T) {
 			continue
 		}
 		conflicts := new(register.Decider).Refute(ops, 0, values, spec.Budget{})
-		if refuted += len(conflicts); len(conflicts) > 0 && spectest.Brute(s.Model, ops) {
+		refuted += len(conflicts)
+		if len(conflicts) > 0 && spectest.Brute(s.Model, ops) {
 			t.Fatalf("refuted a legal history:\n%s", spectest.Format(ops))
 		}
 	}

@@ -87,7 +87,8 @@ func (s *opaqueSearch) findVersions(order []int32) {
 			continue
 		}
 		v := &s.versions[t.versionOf(x.source)]
-		if v.firstReturn, v.lastCall = min(v.firstReturn, ret), max(v.lastCall, call); x.writes {
+		v.firstReturn, v.lastCall = min(v.firstReturn, ret), max(v.lastCall, call)
+		if x.writes {
 			v.next, v.replaced = x.version, true
 		} else if !v.unread {
 			v.lastReader, v.unread = i, true
@@ -244,7 +245,8 @@ func (s *opaqueSearch) run(isIllegal func() bool) spec.Finding[Out] {
 		case search.OutOfSteps:
 			return spec.Finding[Out]{Why: spec.OutOfSteps}
 		}
-		if s.stuck = s.moves[s.Stuck()].op; s.Progress() > progress {
+		s.stuck = s.moves[s.Stuck()].op
+		if s.Progress() > progress {
 			progress, since = s.Progress(), s.Steps()
 		} else if !illegal && s.Steps()-since >= wait {
 			illegal = s.noneCanBeLast(s.times[s.Stuck()].Return) || wait > patience && isIllegal()

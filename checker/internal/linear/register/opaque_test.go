@@ -31,7 +31,8 @@ func TestNoneCanBeLast(t *testing.T) {
 			if v.search == nil || !v.search.noneCanBeLast(ops[i].Return) {
 				continue
 			}
-			if proven++; spectest.Brute(s.Model, ops) {
+			proven++
+			if spectest.Brute(s.Model, ops) {
 				t.Fatalf("refuted at %d, but legal:\n%s", ops[i].Return, spectest.Format(ops))
 			}
 		}

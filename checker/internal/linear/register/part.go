@@ -29,7 +29,8 @@ func (p *part) only(some, blind []int32) *part {
 	some = spec.ByCall(p.ops, some)
 	s := &part{ops: make([]Op, len(some)), ids: make([]int32, len(some)), init: p.init, values: p.values}
 	for n, i := range some {
-		if s.ops[n], s.ids[n] = p.ops[i], p.idOf(i); slices.Contains(blind, i) {
+		s.ops[n], s.ids[n] = p.ops[i], p.idOf(i)
+		if slices.Contains(blind, i) {
 			s.ops[n] = Blind(s.ops[n])
 		}
 	}
@@ -100,7 +101,8 @@ func (p *part) blindCAS(b spec.Budget) (some bool) {
 		if v, writes := WrittenValue(&o); !writes || v == o.In.A {
 			continue
 		}
-		if p.ops[i] = Blind(o); p.isIllegal(b) {
+		p.ops[i] = Blind(o)
+		if p.isIllegal(b) {
 			some = true
 		} else {
 			p.ops[i] = o

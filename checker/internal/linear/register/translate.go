@@ -100,11 +100,13 @@ func (t *translation) findSources(init int32, values int) error {
 	for i := range t.ops {
 		o, s := &t.ops[i], &t.steps[i]
 		v, _ := RequiredValue(o)
-		if s.source = none; o.Crashed && !s.writes || failedOnMatch(o) {
+		s.source = none
+		if o.Crashed && !s.writes || failedOnMatch(o) {
 			continue
 		}
 		if slot := slots.Lookup(v); slot >= 0 {
-			if s.source = setters[slot]; s.source == several {
+			s.source = setters[slot]
+			if s.source == several {
 				return fmt.Errorf("value %d is set more than once", v)
 			}
 		}
@@ -129,7 +131,8 @@ func (t *translation) markHappened(i int32) {
 			t.wrong = append(t.wrong, i)
 		}
 		s.happened = s.writes || s.source != none
-		if i = s.source; i < 0 || !t.ops[i].Crashed || t.steps[i].happened {
+		i = s.source
+		if i < 0 || !t.ops[i].Crashed || t.steps[i].happened {
 			return
 		}
 	}

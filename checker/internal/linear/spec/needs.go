@@ -48,7 +48,8 @@ func WithNeeded(some []int32, needs func(int32) []int32, most int) (all []int32)
 	}
 	for n, given := 0, len(all); n < len(all); n++ {
 		for _, i := range needs(all[n]) { // it can be the whole history
-			if add(i); len(all) > given+most {
+			add(i)
+			if len(all) > given+most {
 				return nil
 			}
 		}

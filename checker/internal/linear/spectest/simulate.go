@@ -38,7 +38,8 @@ func Simulate[S, In, Out any](r *rand.Rand, m spec.Model[S, In, Out], in func(r 
 			t.effect = now
 			now += wait()
 			t.ret = now
-			if t.lost = r.Float64() < shape.Crash; t.lost {
+			t.lost = r.Float64() < shape.Crash
+			if t.lost {
 				switch r.IntN(20) {
 				case 0:
 					t.effect += 100 * wait()
@@ -84,7 +85,8 @@ func takeEffect[S, In, Out any](r *rand.Rand, m spec.Model[S, In, Out], ops []sp
 		if !ok {
 			panic(fmt.Sprintf("model %s offers %v to %v and then refuses it", m.Name, out, o.In))
 		}
-		if state = next; !o.Crashed {
+		state = next
+		if !o.Crashed {
 			o.Out = out
 		}
 	}

@@ -297,7 +297,8 @@ func FuzzDecide(f *testing.F) {
 			o := spec.Op[in, out]{In: in{verb: verb(data[0] % 3), old: int32(data[1] % 4), new: int32(data[1] / 4 % 4)}, Call: int64(data[2] % 32)}
 			o.Return = o.Call + int64(data[3]%32)
 			o.Out = out{ok: data[0]&4 > 0, seen: int32(data[1] / 16 % 4)}
-			if o.Crashed = data[0] >= 200; o.Crashed {
+			o.Crashed = data[0] >= 200
+			if o.Crashed {
 				o.Return, o.Out = spec.Never, out{}
 			}
 			ops = append(ops, o)

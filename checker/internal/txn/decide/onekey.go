@@ -78,7 +78,8 @@ func (d *Decider) newOneKey(h *History, m Model) *oneKey {
 	}
 	k := &oneKey{History: h, links: filled(&d.links, len(h.Versions), link{}), version: filled(&d.version, h.Txns, None), spare: d}
 	for v, x := range h.Versions {
-		if k.links[v] = (link{period{dawn, dawn, None, None}, None, None}); x.Writer != None {
+		k.links[v] = (link{period{dawn, dawn, None, None}, None, None})
+		if x.Writer != None {
 			k.links[v].period, k.version[x.Writer] = k.periodOf(x.Writer), int32(v)
 		}
 	}

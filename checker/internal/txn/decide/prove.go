@@ -165,7 +165,8 @@ func (p *prover) deriveOrders() (cycle []Step) {
 		if best == nil {
 			return nil
 		}
-		if cycle = p.addOrder(best); cycle != nil {
+		cycle = p.addOrder(best)
+		if cycle != nil {
 			return cycle
 		}
 	}
@@ -302,7 +303,8 @@ func (p *prover) addCommitOrder(f *forced) (cycle []Step) {
 	var older []Step
 	if to != None {
 		var found bool
-		if older, found = p.shortestPath(to, from, anyEdge); !found {
+		older, found = p.shortestPath(to, from, anyEdge)
+		if !found {
 			p.addEdge(labelled{edge{from, to}, &Step{from, to, graph.WW, f.a, f.b, f.because}})
 			return nil
 		}

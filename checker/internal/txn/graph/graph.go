@@ -147,7 +147,8 @@ func (g *Graph) findPairs(begin, rest Set, budget int, skip func(v int32) bool) 
 				}
 				w := there.Vertex()
 				edges := g.Outgoing(w)
-				if budget -= len(edges); budget < 0 {
+				budget -= len(edges)
+				if budget < 0 {
 					return
 				}
 				for _, back := range edges {

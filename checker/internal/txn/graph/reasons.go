@@ -149,7 +149,8 @@ func (g *Reasons[E]) steps(path []E) int {
 // nothing. The lowest cost of each vertex is enough: of two paths with the same number of
 // steps, the one that can be joined is never worse. It gives up if Visited reaches stop.
 func (g *Reasons[E]) search(from, to int32, limit, stop int, use func(edge, to int32) bool, joins func(E) bool) []E {
-	if g.index(); g.reached == nil {
+	g.index()
+	if g.reached == nil {
 		g.reached = make([]reached, g.Vertices)
 	}
 	g.round, g.next = g.round+1, g.next[:0]
@@ -160,7 +161,8 @@ func (g *Reasons[E]) search(from, to int32, limit, stop int, use func(edge, to i
 		for _, l := range g.out.Row(v) {
 			cost, queue := (before|1)+2, &g.next
 			if joins != nil && joins(g.Edges[l.edge]) {
-				if cost--; before&1 == 0 {
+				cost--
+				if before&1 == 0 {
 					cost, queue = before, &g.now
 				}
 			}

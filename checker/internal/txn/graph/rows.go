@@ -47,7 +47,8 @@ func sortVertices[T any](out Rows[T], head func(T) int32) (order []int32, ok boo
 		for i := len(order) - 1; i < len(order); i++ {
 			for _, e := range out.Row(order[i]) {
 				to := head(e)
-				if incoming[to]--; incoming[to] == 0 && to < v {
+				incoming[to]--
+				if incoming[to] == 0 && to < v {
 					order = append(order, to)
 				}
 			}

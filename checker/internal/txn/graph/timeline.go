@@ -26,7 +26,8 @@ func (t *Timeline) Complete(txn int32) {
 
 // Invoke adds the invocation of a transaction.
 func (t *Timeline) Invoke(txn int32) {
-	if t.open = false; t.Barriers > 0 {
+	t.open = false
+	if t.Barriers > 0 {
 		t.Edges = append(t.Edges, NewHop(t.last(), txn))
 	}
 }

@@ -56,7 +56,8 @@ func (s *search) shortestWalk(v int32, h Head, c cycleClass, part partition, lim
 			if int(at>>2) < s.g.Txns && (length == limit || !s.exits[at>>2]) {
 				continue // only a barrier has edges that cost nothing
 			}
-			if s.pops++; s.pops&0xfff == 0 && s.stopped() {
+			s.pops++
+			if s.pops&0xfff == 0 && s.stopped() {
 				return nil
 			}
 			edges := s.g.Outgoing(at >> 2)

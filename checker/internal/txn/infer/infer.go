@@ -129,7 +129,8 @@ func (f *Finds) Add(kind string, make func() Found) {
 	if f.Counts == nil {
 		f.Counts = map[string]int{}
 	}
-	if f.Counts[kind]++; f.Counts[kind] > Kept {
+	f.Counts[kind]++
+	if f.Counts[kind] > Kept {
 		return
 	}
 	found := make()

@@ -205,7 +205,8 @@ func (h *History) keyEdges(key int32, add func(a, b, class int)) {
 			if o.key != key || wrote {
 				continue
 			}
-			if wrote = o.write; wrote {
+			wrote = o.write
+			if wrote {
 				continue
 			}
 			if n := len(o.seen); n > 0 {

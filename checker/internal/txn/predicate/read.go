@@ -114,7 +114,8 @@ func Read(h *history.History) (*Universe, error) {
 		return nil, err
 	}
 	began := func(t txnlog.Txn) bool { return t.Invoke != txnlog.Never && t.Invoke < l.Txns[0].Complete }
-	if u.Log = l; u.init != infer.None && slices.ContainsFunc(l.Txns[1:], began) {
+	u.Log = l
+	if u.init != infer.None && slices.ContainsFunc(l.Txns[1:], began) {
 		u.init = infer.None // the other transaction may not have seen it
 	}
 	return u, nil

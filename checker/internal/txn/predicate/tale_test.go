@@ -292,7 +292,8 @@ func (s *step) see(now state) {
 		s.value = now[s.key]
 	case "rp":
 		for k, v := range now {
-			if s.found[k] = 0; s.test.matches(v) {
+			s.found[k] = 0
+			if s.test.matches(v) {
 				s.found[k] = v
 			}
 		}

@@ -74,7 +74,8 @@ func (b *builder) add(e *history.Event) error {
 		b.calls = append(b.calls, call{})
 	}
 	if !known {
-		if b.loose = true; b.invoked {
+		b.loose = true
+		if b.invoked {
 			return errUnpaired
 		}
 		return b.addTxn(history.Pair{Complete: e}, Never, position)
@@ -83,7 +84,8 @@ func (b *builder) add(e *history.Event) error {
 	if b.loose || c.pending == (e.Kind == history.Invoke) || c.pending && c.F != e.F {
 		return errUnpaired
 	}
-	if c.pending = !c.pending; !c.pending {
+	c.pending = !c.pending
+	if !c.pending {
 		return b.addTxn(history.Pair{Invoke: &c.Event, Complete: e}, c.position, position)
 	}
 	value := append(c.Value[:0], e.Value...)

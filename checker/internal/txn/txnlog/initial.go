@@ -42,7 +42,8 @@ func (l *Log) Begin(value string) error {
 			m.Value = Nil
 		}
 	}
-	if l.Initial = value; slices.ContainsFunc(of, func(v string) bool { return v != value }) {
+	l.Initial = value
+	if slices.ContainsFunc(of, func(v string) bool { return v != value }) {
 		l.Initial = "its initial value"
 	}
 	return nil

@@ -27,17 +27,22 @@ func (b *builder) parseMops(v []byte, ok bool) bool {
 		i += n
 		m := Mop{Fun: fun}
 		m.Key, n = b.parseKey(v[i:])
-		if i += n; v[i] == ',' {
+		i += n
+		if v[i] == ',' {
 			i++
 		} else if fun != Read {
 			return false
 		}
 		if fun != Read {
 			m.Value, n = b.parseValue(v[i:])
-		} else if n = b.parseRead(v[i:], &m, ok); n > 0 {
-			b.results = append(b.results, [2]int{i, i + n})
+		} else {
+			n = b.parseRead(v[i:], &m, ok)
+			if n > 0 {
+				b.results = append(b.results, [2]int{i, i + n})
+			}
 		}
-		if i += n; v[i] != ']' || n < 0 {
+		i += n
+		if v[i] != ']' || n < 0 {
 			return false
 		}
 		b.log.Mops = append(b.log.Mops, m)

@@ -65,7 +65,8 @@ func Mount(dir, back string) (*FS, error) {
 		return nil, fmt.Errorf("protect the backing folder: %w", err)
 	}
 	var err error
-	if f.log, err = newLog(filepath.Join(back, "undo")); err != nil {
+	f.log, err = newLog(filepath.Join(back, "undo"))
+	if err != nil {
 		return nil, errors.Join(err, unix.Unmount(back, unix.MNT_DETACH))
 	}
 	return f, f.mount()

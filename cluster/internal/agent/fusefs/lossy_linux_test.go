@@ -35,7 +35,8 @@ func mount(t testing.TB) mounted {
 		f.Close()
 	}
 	var err error
-	if m.FS, err = fusefs.Mount(m.dir, m.back); err != nil {
+	m.FS, err = fusefs.Mount(m.dir, m.back)
+	if err != nil {
 		if errors.Is(err, syscall.EPERM) {
 			t.Skipf("needs FUSE: %v", err)
 		}

@@ -71,7 +71,8 @@ func (n *node) createName(name string, do func() syscall.Errno) syscall.Errno {
 	path := n.child(name)
 	var errno syscall.Errno
 	err := n.fs.log.changeName(func(string) (func() error, error) {
-		if errno = do(); errno != 0 {
+		errno = do()
+		if errno != 0 {
 			return nil, errno
 		}
 		return func() error { return os.RemoveAll(path) }, nil

@@ -77,7 +77,8 @@ func (w Damage) apply(dir *os.Root) ([]string, error) {
 func findTargets(dir *os.Root, pattern string) (files []target, err error) {
 	seen := 0
 	err = fs.WalkDir(dir.FS(), ".", func(below string, e fs.DirEntry, err error) error {
-		if seen++; seen > maxEntries {
+		seen++
+		if seen > maxEntries {
 			return fs.SkipAll
 		}
 		if err != nil && below != "." {

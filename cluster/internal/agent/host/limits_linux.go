@@ -113,7 +113,8 @@ func write(s setting) error {
 		return fmt.Errorf("set limit: %w", err)
 	}
 	_, err = f.WriteString(s.Value)
-	if err = errors.Join(err, f.Close()); err != nil {
+	err = errors.Join(err, f.Close())
+	if err != nil {
 		return fmt.Errorf("set limit %s: %w", s.Value, err)
 	}
 	return nil

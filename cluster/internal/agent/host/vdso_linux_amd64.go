@@ -79,7 +79,8 @@ func newLibrary(image []byte) (*library, error) {
 	if err := l.findFunctions(); err != nil {
 		return nil, fmt.Errorf("read our own vDSO: %w", err)
 	}
-	if l.block = blockPosition(image); l.block < 0 {
+	l.block = blockPosition(image)
+	if l.block < 0 {
 		return nil, errors.New("our own vDSO has no room")
 	}
 	l.idle = slices.Clone(image)
@@ -127,7 +128,8 @@ func blockPosition(image []byte) int {
 	}
 	size := atCode + len(code)
 	for _, at := range []int{int(headers) + 64*count, int(headers)} {
-		if at = (at + 63) &^ 63; at+size <= len(image) {
+		at = (at + 63) &^ 63
+		if at+size <= len(image) {
 			return at
 		}
 	}

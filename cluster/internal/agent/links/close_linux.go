@@ -101,7 +101,8 @@ func dropTable(f family, table string) error {
 	m.stringAttribute(unix.NFTA_TABLE_NAME, table)
 	m.setLength(at)
 	m.setLength(m.begin(0, unix.NFNL_MSG_BATCH_END, 0, unix.AF_UNSPEC, nftSubsystem))
-	if err = s.send(m.b); err == nil {
+	err = s.send(m.b)
+	if err == nil {
 		err = s.readAnswers(1, nil)
 	}
 	if err != nil {

@@ -42,21 +42,25 @@ const laneIn, laneOut = 0, 1
 func newEngine(seed uint64) (e *engine, err error) {
 	e = &engine{event: -1}
 	e.shaper.rng = rand.New(rand.NewPCG(seed, 0))
-	if e.inject, err = newInjector(); err != nil {
+	e.inject, err = newInjector()
+	if err != nil {
 		return nil, err
 	}
-	if e.in, err = openQueue(queueIn, true); err != nil {
+	e.in, err = openQueue(queueIn, true)
+	if err != nil {
 		return nil, err
 	}
 	// The kernel must not merge outgoing packets, because they are sent again
 	// in the same size.
-	if e.out, err = openQueue(queueOut, false); err != nil {
+	e.out, err = openQueue(queueOut, false)
+	if err != nil {
 		return nil, err
 	}
 	if err := e.out.setCopying(wholePacket, true); err != nil {
 		return nil, fmt.Errorf("prepare packet queue: %w", err)
 	}
-	if e.event, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK); err != nil {
+	e.event, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK)
+	if err != nil {
 		return nil, os.NewSyscallError("eventfd", err)
 	}
 	go e.loop()

@@ -15,7 +15,8 @@ type injector struct{ v4, v6 int }
 func newInjector() (*injector, error) {
 	i := &injector{-1, -1}
 	var err error
-	if i.v4, err = rawSocket(unix.AF_INET); err != nil {
+	i.v4, err = rawSocket(unix.AF_INET)
+	if err != nil {
 		return nil, fmt.Errorf("open raw socket: %w", err)
 	}
 	// Ignore an error: it means that there is no IPv6, so no IPv6 packets have

@@ -30,12 +30,14 @@ type nftables struct {
 // commit replaces the rules of the chains IN and OUT.
 func (n *nftables) commit(ls []line) (err error) {
 	if n.s == nil {
-		if n.s, err = openSocket(unix.NETLINK_NETFILTER); err != nil {
+		n.s, err = openSocket(unix.NETLINK_NETFILTER)
+		if err != nil {
 			return err
 		}
 	}
 	batch, acks := n.batch(ls)
-	if err = n.s.send(batch); err == nil {
+	err = n.s.send(batch)
+	if err == nil {
 		err = n.s.readAnswers(acks, nil)
 	}
 	if err != nil { // more answers may follow, which must not be taken for the answers to the next request

@@ -134,7 +134,8 @@ func TestEnds(t *testing.T) {
 	if !ok || src.String() != "10.0.0.1" || dst.String() != "10.0.0.2" {
 		t.Errorf("%v to %v, %t", src, dst, ok)
 	}
-	if src, _, ok = packetAddresses(build(true, protoUDP, nil)); !ok || !src.Is6() {
+	src, _, ok = packetAddresses(build(true, protoUDP, nil))
+	if !ok || !src.Is6() {
 		t.Errorf("from %v, %t", src, ok)
 	}
 	for _, p := range [][]byte{nil, make([]byte, 40), build(true, protoUDP, nil)[:39]} {

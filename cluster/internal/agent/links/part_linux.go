@@ -55,10 +55,12 @@ func (p *part) hello(_ context.Context, h Hello) (Facts, error) {
 	if err != nil || h.CanariesOnly {
 		return f, err
 	}
-	if f.Addrs, err = addresses(); err != nil {
+	f.Addrs, err = addresses()
+	if err != nil {
 		return f, err
 	}
-	if p.netem.devices, err = devices(); err != nil {
+	p.netem.devices, err = devices()
+	if err != nil {
 		return f, err
 	}
 	p.probeKernel(&f)
@@ -88,11 +90,13 @@ func (p *part) setUp(h Hello) (f Facts, err error) {
 			netip.AddrPortFrom(netip.IPv4Unspecified(), uint16(h.Port)),
 			netip.AddrPortFrom(netip.IPv6Unspecified(), uint16(h.Port)))
 	}
-	if p.guest = err != nil || h.CanariesOnly; p.guest {
+	p.guest = err != nil || h.CanariesOnly
+	if p.guest {
 		return f, err
 	}
 	if p.firewall == nil {
-		if p.firewall, p.why, err = newFirewall(); err != nil {
+		p.firewall, p.why, err = newFirewall()
+		if err != nil {
 			return f, fmt.Errorf("prepare iptables: %w", err)
 		}
 	}
@@ -142,7 +146,8 @@ func (p *part) prepare(r Rules) error {
 	var commands []string
 	p.next, commands = p.netem.changeCommands(filterRules(r.Out, func(r Rule) bool { return p.mechanisms.chooseMechanism(r, true) == byNetem }))
 	var err error
-	if p.tc, err = loadBatch(commands); err != nil {
+	p.tc, err = loadBatch(commands)
+	if err != nil {
 		return err
 	}
 	p.loaded = &r

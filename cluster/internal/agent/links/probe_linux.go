@@ -37,7 +37,8 @@ func (p *part) probeQueue(addrs []netip.Addr) error {
 	}
 	var err error
 	if p.engine == nil {
-		if p.engine, err = newEngine(uint64(time.Now().UnixNano())); err != nil {
+		p.engine, err = newEngine(uint64(time.Now().UnixNano()))
+		if err != nil {
 			return err
 		}
 	}

@@ -95,7 +95,8 @@ func TestRate(t *testing.T) {
 		if f.drop {
 			continue
 		}
-		if passed++; f.at != last+ms {
+		passed++
+		if f.at != last+ms {
 			t.Fatalf("packet %d leaves at %d, the one before at %d", passed, f.at, last)
 		}
 		last = f.at

@@ -56,7 +56,8 @@ func Serve(ctx context.Context, kind string, in io.Reader, out, log io.Writer) e
 		part = links.New()
 	case Supervisor:
 		var err error
-		if part, err = newSupervisor(); err != nil {
+		part, err = newSupervisor()
+		if err != nil {
 			return err
 		}
 	default:

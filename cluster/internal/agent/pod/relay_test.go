@@ -34,7 +34,8 @@ func connectThrough(t *testing.T, c *RelayClient) (client, server net.Conn) {
 	defer l.Close()
 	client, forwarded := net.Pipe()
 	go func() { _ = c.Forward(t.Context(), forwarded, l.Addr().String()) }()
-	if server, err = l.Accept(); err != nil {
+	server, err = l.Accept()
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { client.Close(); server.Close() })

@@ -78,7 +78,8 @@ func newVersions(l *txnlog.Log) *versions {
 		for _, v := range l.Longest[key] {
 			x.numberOf(key, v)
 		}
-		if x.first[key+1] = int32(len(x.elements)); int(x.first[key+1]-x.first[key]) < len(l.Longest[key]) {
+		x.first[key+1] = int32(len(x.elements))
+		if int(x.first[key+1]-x.first[key]) < len(l.Longest[key]) {
 			x.removeRepeats(key)
 		}
 	}
@@ -164,12 +165,17 @@ func (x *versions) findWriters() error {
 			e.writer, e.mop = t, mop
 			if last.txn != t {
 				*last = latest{t, n, none}
-			} else if x.elements[last.element].intermediate = true; n < last.element && x.isVersion(last.element) {
-				x.backward = append(x.backward, twoAppends{x.elements[last.element].mop, mop})
+			} else {
+				x.elements[last.element].intermediate = true
+				if n < last.element && x.isVersion(last.element) {
+					x.backward = append(x.backward, twoAppends{x.elements[last.element].mop, mop})
+				}
 			}
-			switch last.element = n; {
+			last.element = n
+			switch {
 			case !x.isVersion(n):
-				if last.unseen = mop; !e.odd && !x.hasOutcome(e, txnlog.Fail) {
+				last.unseen = mop
+				if !e.odd && !x.hasOutcome(e, txnlog.Fail) {
 					unobserved = append(unobserved, n)
 				}
 			case last.unseen != none:

@@ -78,7 +78,8 @@ func (x *versions) agreedPrefixes() []int32 {
 func (d *dependencies) addWrites(key int32) {
 	before, sure := int32(none), int32(none) // the last writer, and the last one that succeeded
 	overwrite := func(writer int32) {
-		if d.addEdge(before, writer, graph.WW); sure != before { // the transactions in between may have been aborted
+		d.addEdge(before, writer, graph.WW)
+		if sure != before { // the transactions in between may have been aborted
 			d.addEdge(sure, writer, graph.WW)
 		}
 	}
@@ -86,7 +87,8 @@ func (d *dependencies) addWrites(key int32) {
 	for v := d.first[key]; v < end; v++ {
 		if e := &d.elements[v]; e.committed == v {
 			overwrite(e.writer)
-			if before = e.writer; d.hasOutcome(e, txnlog.OK) {
+			before = e.writer
+			if d.hasOutcome(e, txnlog.OK) {
 				sure = before
 			}
 		}

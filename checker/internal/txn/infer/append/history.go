@@ -22,7 +22,8 @@ func (x *versions) decideInput() decide.History {
 		last := int32(none)
 		add := func(e element) int32 {
 			n := int32(len(h.Versions))
-			if h.Versions = append(h.Versions, decide.Version{Key: key, Writer: e.writer, Mop: e.mop}); last != none {
+			h.Versions = append(h.Versions, decide.Version{Key: key, Writer: e.writer, Mop: e.mop})
+			if last != none {
 				h.Order = append(h.Order, decide.Pair{First: last, Second: n})
 			}
 			return n

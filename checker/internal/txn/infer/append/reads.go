@@ -57,7 +57,8 @@ func (x *versions) listNumber(m txnlog.Mop) int32 {
 // earlier reads already returned. It also records which list the transaction updated.
 func (x *versions) checkAppend(f *infer.Finds, mop int32, s *state, updates *infer.Updates) {
 	m := x.l.Mops[mop]
-	if s.appended = append(s.appended, m.Value); s.read == none {
+	s.appended = append(s.appended, m.Value)
+	if s.read == none {
 		return
 	}
 	most := x.l.Mops[s.most]

@@ -106,7 +106,8 @@ func (x *sets) checkInternal(t, mop int32) {
 		}
 		for _, v := range want {
 			n := x.numbers.Get(m.Key, v)
-			if x.before[n] = x.reads; x.read[n] != x.reads {
+			x.before[n] = x.reads
+			if x.read[n] != x.reads {
 				x.reportInternal(n, mop, at)
 				return
 			}

@@ -67,7 +67,8 @@ func (w *inference) committedTxns() (happened []bool, reads int) {
 		happened[t] = w.log.Txns[t].Outcome == txnlog.OK
 	}
 	w.eachRead(func(_, mop int32) {
-		if reads++; w.versionOf(mop).writer != infer.None {
+		reads++
+		if w.versionOf(mop).writer != infer.None {
 			happened[w.versionOf(mop).writer] = true
 		}
 	})

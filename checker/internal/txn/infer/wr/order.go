@@ -85,7 +85,8 @@ func (o *versionOrder) selectKey(key int32) {
 	for _, i := range o.byKey().Row(key) {
 		x := o.inference.touches[i]
 		o.touches = append(o.touches, x)
-		if o.numberOf(x.firstMop()); x.write != infer.None {
+		o.numberOf(x.firstMop())
+		if x.write != infer.None {
 			v := o.numberOf(x.write)
 			o.met[v].writer = x.txn
 		}
@@ -97,7 +98,8 @@ func (o *versionOrder) selectKey(key int32) {
 // the cycle and removes them again. If several assumptions give an order for
 // the same two versions, inferOrder keeps only the first arc.
 func (o *versionOrder) inferOrder(key int32) {
-	if o.selectKey(key); !o.options.assumesOrder() {
+	o.selectKey(key)
+	if !o.options.assumesOrder() {
 		return
 	}
 	for n := range o.met[1:] {
@@ -161,7 +163,8 @@ func (o *versionOrder) describeCycle(cycle []arc) infer.Found {
 	}
 	var why []string
 	for _, a := range cycle {
-		if why = append(why, o.describeArc(a)); a.a != infer.None {
+		why = append(why, o.describeArc(a))
+		if a.a != infer.None {
 			add(o.touches[a.a].txn, o.touches[a.a].firstMop())
 			add(o.touches[a.b].txn, o.touches[a.b].firstMop())
 		}

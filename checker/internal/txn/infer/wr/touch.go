@@ -101,10 +101,12 @@ func (t *logIndex) numberVersions() {
 		t.versions = append(t.versions, unwritten)
 	}
 	for i, m := range t.log.Mops {
-		if t.slots[i] = m.Key; m.Value == txnlog.Nil || m.Fun != txnlog.Write && m.Fun != txnlog.Read {
+		t.slots[i] = m.Key
+		if m.Value == txnlog.Nil || m.Fun != txnlog.Write && m.Fun != txnlog.Read {
 			continue
 		}
-		if t.slots[i] = index.Get(m.Key, m.Value); t.slots[i] == infer.None {
+		t.slots[i] = index.Get(m.Key, m.Value)
+		if t.slots[i] == infer.None {
 			t.slots[i], t.versions = int32(len(t.versions)), append(t.versions, unwritten)
 			index.Set(m.Key, m.Value, t.slots[i])
 		}

@@ -91,7 +91,8 @@ func (w *inference) dependencies() infer.Dependencies {
 	for key := range int32(len(w.log.Keys)) {
 		e.keyEdges(key)
 		before := done
-		if done += len(w.byKey().Row(key)); before < sample && sample <= done {
+		done += len(w.byKey().Row(key))
+		if before < sample && sample <= done {
 			e.edges = memory.Reserve(e.edges, float64(done)/float64(len(w.touches)))
 		}
 	}
@@ -152,7 +153,8 @@ func (w *inference) touchEvidence(a, b touch, c graph.Class) (e infer.Evidence, 
 	if same := w.slots[e.FromMop] == w.slots[e.ToMop]; same || c == graph.WR {
 		return e, same && c == graph.WR
 	}
-	if e.Next = w.log.Mops[e.ToMop].Value; e.Value == txnlog.Nil {
+	e.Next = w.log.Mops[e.ToMop].Value
+	if e.Value == txnlog.Nil {
 		return e, true
 	}
 	o := w.newVersionOrder() // the arcs were not stored
