@@ -166,7 +166,7 @@ func endEarly(t *testing.T) (stop context.Context, release func()) {
 	}
 }
 
-// The function `report` makes the test fail unless the verdict is valid and all requirements are
+// report makes the test fail unless the verdict is valid and all requirements are
 // met. After a failure, it keeps the run directory.
 func report(t *testing.T, run reports.Run, dir string, trouble error) {
 	t.Helper()

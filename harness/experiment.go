@@ -155,7 +155,7 @@ type running struct {
 	place string
 	// reported is true after the first violation was reported.
 	reported bool
-	// The function `release` ends the guard of the run's data, see Options.Guard.
+	// release ends the guard of the run's data, see Options.Guard.
 	release func()
 }
 

@@ -193,9 +193,9 @@ type Outcome struct {
 	// the first part of the history, until the heal of all faults. In this
 	// part, the clients sent the operations of the workload.
 	Duration, Load time.Duration
-	// The field `unplanned` lists what happened without capstan's doing.
+	// unplanned lists what happened without capstan's doing.
 	unplanned []history.FaultDetail
-	// The field `cut` is true if the clients were lost.
+	// cut is true if the clients were lost.
 	cut bool
 }
 

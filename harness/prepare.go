@@ -88,7 +88,7 @@ func (a attempts) run(ctx context.Context) error {
 	}
 }
 
-// The method nodes returns the nodes that clients connect to, primaries first.
+// nodes returns the nodes that clients connect to, primaries first.
 func (a attempts) nodes(ctx context.Context) []string {
 	cl := a.sys.Cluster()
 	served := cl.ServingNodes()

@@ -27,7 +27,7 @@ type record struct {
 	// journaled is true if the line has the form that the journal writes. Capstan reads
 	// whatever it has recorded itself.
 	journaled bool
-	// The field unknown holds the unrecognized fields: their names and values,
+	// unknown holds the unrecognized fields: their names and values,
 	// alternately.
 	unknown []string
 }

@@ -48,7 +48,7 @@ func sameStep(asked, done json.RawMessage) bool {
 	return false
 }
 
-// The function elements returns the elements of a list in canonical JSON. If v
+// elements returns the elements of a list in canonical JSON. If v
 // is not a list, the result is empty.
 func elements(v json.RawMessage) (out []json.RawMessage) {
 	if len(v) < 2 || v[0] != '[' {

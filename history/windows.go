@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The function Windows returns the faults that the events of the nemesis
+// Windows returns the faults that the events of the nemesis
 // describe, sorted by their start. Windows also recognizes the faults of other
 // tools by these names: start/stop, start-X/stop-X, kill/start, pause/resume.
 func Windows(h *History) []Window {

@@ -25,7 +25,7 @@ type activePart struct {
 	base   *baseline
 	before string
 	script *ScriptRunner
-	// The field `restarted` lists the nodes whose servers died because of the
+	// restarted lists the nodes whose servers died because of the
 	// fault and were restarted.
 	restarted []string
 	felt      history.Felt
@@ -53,7 +53,7 @@ func (n *Nemesis) resolvePart(ctx context.Context, f Fault, rng *rand.Rand, befo
 	}
 }
 
-// The method `prepare` measures the state of the cluster before the injection
+// prepare measures the state of the cluster before the injection
 // of a part.
 func (n *Nemesis) prepare(ctx context.Context, action Action, rng *rand.Rand) (*activePart, error) {
 	a := &activePart{n: n, owner: n.newOwner(), rng: rng, action: action}
@@ -87,7 +87,7 @@ func (a *activePart) detail() history.FaultDetail {
 	return d
 }
 
-// The method `inject` brings the part into force, and checks by measurements
+// inject brings the part into force, and checks by measurements
 // that it is in force.
 func (a *activePart) inject(ctx context.Context) (history.FaultDetail, error) {
 	d := a.detail()
@@ -117,7 +117,7 @@ func (a *activePart) inject(ctx context.Context) (history.FaultDetail, error) {
 	return d, nil
 }
 
-// The method `verify` measures again whether the part is in force.
+// verify measures again whether the part is in force.
 func (a *activePart) verify(ctx context.Context) (history.FaultDetail, error) {
 	d := a.detail()
 	d.State = history.Injected
@@ -147,7 +147,7 @@ func (a *activePart) verify(ctx context.Context) (history.FaultDetail, error) {
 	return d, nil
 }
 
-// The method `heal` ends this part of the fault, and checks by measurements
+// heal ends this part of the fault, and checks by measurements
 // that it is gone.
 func (a *activePart) heal(ctx context.Context) (history.FaultDetail, error) {
 	d := a.detail()
@@ -190,7 +190,7 @@ func (a *activePart) heal(ctx context.Context) (history.FaultDetail, error) {
 	return d, nil
 }
 
-// The method `prove` measures the links and nodes that the part has changed,
+// prove measures the links and nodes that the part has changed,
 // and adds the results to `seen`.
 func (a *activePart) prove(ctx context.Context, seen *reading) error {
 	masked := a.n.reconciler.isMasked(a.owner)

@@ -42,7 +42,7 @@ type clock struct {
 	name string
 	spec nodeSpec
 	skew func(*rand.Rand) cluster.Skew
-	// The field `settle` is how long a clock must drift until its offset can be
+	// settle is how long a clock must drift until its offset can be
 	// measured.
 	settle time.Duration
 	script func(nodes []string, skews map[string]cluster.Skew) func(context.Context, *ScriptRunner) error

@@ -44,7 +44,7 @@ func RecordedFault(kinds []Kind, w history.Window) string {
 	return text
 }
 
-// The method `links` returns the links that the fault's argument lists.
+// links returns the links that the fault's argument lists.
 func (p partition) links(c *cluster.Cluster) ([]cluster.Link, error) {
 	links, err := parseLinks(p.shape)
 	for _, l := range links {

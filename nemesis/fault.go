@@ -50,7 +50,7 @@ type Action struct {
 	// Do and Undo are for membership changes and disk damage. These faults are
 	// single actions, and not a lasting state.
 	Do, Check, Undo Verb
-	// The field Removes is true if the nodes are removed from the system
+	// Removes is true if the nodes are removed from the system
 	// between Do and Undo.
 	Removes bool
 	// Script changes the fault while the fault is in force, with

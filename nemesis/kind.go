@@ -24,7 +24,7 @@ type Kind struct {
 	// numbered is the number of nodes if they are named n1, n2 and so on, and
 	// otherwise 0. See ForNumbered.
 	numbered int
-	// The field `make` builds the fault from parsed arguments.
+	// make builds the fault from parsed arguments.
 	make func(name string, v values) (Fault, error)
 	// If the arguments are faults, the function makeList replaces the function
 	// `make`.

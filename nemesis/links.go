@@ -177,7 +177,7 @@ func chooseEnd(ctx context.Context, c *cluster.Cluster, rng *rand.Rand, before [
 	return nodeSpec(spec).chooseNodes(ctx, c, rng, before)
 }
 
-// The type `shaped` is a fault that changes the quality of links: delay, loss
+// shaped is a fault that changes the quality of links: delay, loss
 // and so on.
 type shaped struct {
 	name  string

@@ -151,7 +151,7 @@ func addNodes(ctx context.Context, c *cluster.Cluster, nodes []string) (string, 
 type replacement struct {
 	c     *cluster.Cluster
 	nodes []string
-	// The field `done` counts the replaced nodes. The field `begun` is true if the
+	// done counts the replaced nodes. The field `begun` is true if the
 	// next node may have been removed already.
 	done  int
 	begun bool

@@ -37,7 +37,7 @@ type activeFault struct {
 	parts  []*activePart
 	detail history.FaultDetail
 	lapsed error
-	// The field `undone` is set if the injection failed and the fault was healed at
+	// undone is set if the injection failed and the fault was healed at
 	// once.
 	undone *history.FaultDetail
 }

@@ -15,7 +15,7 @@ import (
 // Param is one parameter of a kind of fault.
 type Param struct {
 	Name string
-	// The field What names the type of the value, such as NODES or DURATION.
+	// What names the type of the value, such as NODES or DURATION.
 	// Words lists the allowed values if there are only a few.
 	What  string
 	Words []string
@@ -23,7 +23,7 @@ type Param struct {
 	// picks a random value.
 	Default string
 	flag    bool
-	// The function `read` parses the value, and returns it with its canonical
+	// read parses the value, and returns it with its canonical
 	// text. For values that name nodes, readNodes is set instead. It also gets
 	// the names and roles of the cluster's nodes, if they are known.
 	read      func(text string) (value any, canonical string, err error)
@@ -37,7 +37,7 @@ func (p Param) parse(text string, nodes []string) (value any, canonical string, 
 	return p.read(text)
 }
 
-// The type `values` holds the parsed arguments of a fault by the names of the
+// values holds the parsed arguments of a fault by the names of the
 // parameters.
 type values map[string]any
 

@@ -84,7 +84,7 @@ type parser struct {
 	text  string
 	at    int
 	depth int
-	// The field `follows` is true while the parser reads a step after a plus
+	// follows is true while the parser reads a step after a plus
 	// sign.
 	follows bool
 }
@@ -280,7 +280,7 @@ func (p *parser) faultList(k Kind) (Fault, error) {
 	}
 }
 
-// The method `build` parses the arguments of a kind, adds defaults, and returns
+// build parses the arguments of a kind, adds defaults, and returns
 // the fault.
 func (p *parser) build(k Kind, args []argument) (Fault, error) {
 	if k.makeList != nil {

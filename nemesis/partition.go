@@ -249,7 +249,7 @@ func drawShape(shapes []grudgeShape, rng *rand.Rand) grudgeShape {
 	return shapes[rng.IntN(len(shapes))]
 }
 
-// The method `groups` returns the groups of nodes in the fault's argument. A
+// groups returns the groups of nodes in the fault's argument. A
 // node that is in no group stays connected to all nodes.
 func (p partition) groups(c *cluster.Cluster) ([][]string, error) {
 	var groups [][]string

@@ -47,7 +47,7 @@ type process struct {
 	// script changes the states later. script is nil if the states stay the
 	// same.
 	script func(nodes []string) func(context.Context, *ScriptRunner) error
-	// The field `first` is the number of nodes that the fault hits at the
+	// first is the number of nodes that the fault hits at the
 	// start. 0 means all nodes.
 	first int
 }

@@ -11,17 +11,17 @@ import (
 	"github.com/capstan-dev/capstan/history"
 )
 
-// The type `reading` is the result of the measurements for one fault. The
+// reading is the result of the measurements for one fault. The
 // prover compares the measured state with the merged state of all faults.
 type reading struct {
 	problems []string // measurements that contradict the desired state
 	seen     []string
 	links    []history.LinkProof
-	// The field `asked` counts the questions to servers. The field `idle`
+	// asked counts the questions to servers. The field `idle`
 	// counts the questions that a server could not answer, because this server
 	// was dead, or stopped by another fault.
 	asked, idle int
-	// The field `hits` contains the signs that the fault affected the system.
+	// hits contains the signs that the fault affected the system.
 	// The field `misses` contains the signs that the fault did not affect the
 	// system.
 	hits, misses []string
@@ -54,7 +54,7 @@ type baseline struct {
 	disks   map[string]cluster.DiskReport
 	usage   map[string]cluster.Usage
 	packets uint64 // number of packets of the system that had matched the rules of the links before
-	// The field `gone` is true after the fault was removed.
+	// gone is true after the fault was removed.
 	gone bool
 }
 
@@ -67,10 +67,10 @@ type prover struct {
 	b    *Reconciler
 	t    touched
 	base *baseline
-	// The field `own` is the state that this fault wanted at first. This first
+	// own is the state that this fault wanted at first. This first
 	// state determines what the prover measures, and how exactly.
 	own DesiredState
-	// The field `usual` holds the latencies that the links have without the
+	// usual holds the latencies that the links have without the
 	// fault, as measured now.
 	usual map[cluster.Link]usualLatency
 	reading
@@ -110,7 +110,7 @@ const (
 	askAgain = 500 * time.Millisecond
 )
 
-// The method `prove` measures the links and nodes in t. `base` contains the
+// prove measures the links and nodes in t. `base` contains the
 // measurements from before the fault. If it is nil, prove makes them now, and
 // returns them. Each area is locked only during its own measurement.
 func (b *Reconciler) prove(ctx context.Context, t touched, own DesiredState, base *baseline) (reading, *baseline, error) {

@@ -141,7 +141,7 @@ func (b *Reconciler) Forget(owner int) {
 	delete(b.contributions, owner)
 }
 
-// The method Lapsed returns an error if the owner's contribution ended before
+// Lapsed returns an error if the owner's contribution ended before
 // its heal.
 func (b *Reconciler) Lapsed(owner int) error {
 	b.mu.Lock()

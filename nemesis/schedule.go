@@ -61,7 +61,7 @@ func (s Schedule) String() string {
 
 // Rhythm describes how often faults recur.
 type Rhythm struct {
-	// The field Every is the average time between two starts. The field For is
+	// Every is the average time between two starts. The field For is
 	// the average duration of a fault.
 	Every, For time.Duration
 	// Jitter is the relative variation of starts and lengths, e.g. 0.2.

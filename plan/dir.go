@@ -112,7 +112,7 @@ type Info struct {
 	Stopped string `json:"stopped,omitempty"`
 	// If a bound of the plan ended the run early, Limit names this bound.
 	Limit string `json:"limit,omitempty"`
-	// The field Problems lists reasons not to trust a valid verdict.
+	// Problems lists reasons not to trust a valid verdict.
 	Problems []string `json:"problems,omitempty"`
 }
 

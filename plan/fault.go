@@ -19,9 +19,9 @@ type Fault struct {
 	// Name is the fault's text, like partition:primary. The catalog lists all
 	// possible names.
 	Name string
-	// The field For is how long the fault is in force.
+	// For is how long the fault is in force.
 	For time.Duration
-	// The field Every is the average time from one start to the next.
+	// Every is the average time from one start to the next.
 	Every time.Duration
 	// Jitter is the relative variation of the starts and durations of a
 	// repeated fault. If Jitter is 0, the variation is 0.2, or none if Steady
@@ -31,11 +31,11 @@ type Fault struct {
 	// The fields From and Until limit the part of the run in which the fault is
 	// repeated. If Until is 0, this part lasts until the time limit.
 	From, Until time.Duration
-	// The field At is the time at which a single fault starts.
+	// At is the time at which a single fault starts.
 	At time.Duration
-	// The field Once is true if the plan sets the field At.
+	// Once is true if the plan sets the field At.
 	Once bool
-	// The field On is the trigger that starts a single fault.
+	// On is the trigger that starts a single fault.
 	On Trigger
 }
 

@@ -76,9 +76,9 @@ type Plan struct {
 	Endpoint Endpoint
 	// Faults is the schedule of faults. Empty means none.
 	Faults []Fault
-	// The field Require lists the bounds that the run must keep.
+	// Require lists the bounds that the run must keep.
 	Require []Requirement
-	// The field Stop lists more bounds. If the run misses one of them for the
+	// Stop lists more bounds. If the run misses one of them for the
 	// time StopFor, the run ends early.
 	Stop    []Requirement
 	StopFor time.Duration

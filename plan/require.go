@@ -35,7 +35,7 @@ const (
 
 func latencyFigures() []string { return []string{"p50", "p90", "p99", "p99.9"} }
 
-// The function `sides` lists the names of all sides on which a call can be
+// sides lists the names of all sides on which a call can be
 // during a fault.
 func sides() []string { return []string{"majority", "minority", "bridge", "hit", "others", "all"} }
 

@@ -28,7 +28,7 @@ type Described struct{ Name, Doc string }
 // topology.
 type TargetNames struct {
 	Described
-	// The field Also lists other spellings of the name.
+	// Also lists other spellings of the name.
 	Also   []string
 	Levels []LevelNames
 }
@@ -144,7 +144,7 @@ func levelSchema(levels []LevelNames) schema {
 	return schema{"type": "object", "properties": all, "additionalProperties": false}
 }
 
-// The function `text` returns the schema of a name. If the value is a number or
+// text returns the schema of a name. If the value is a number or
 // a boolean, the parser reads it as a text.
 func text() schema { return schema{"type": []string{"string", "number", "boolean"}} }
 

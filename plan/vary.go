@@ -108,7 +108,7 @@ func combineAxes(axes []Axis) []Choice {
 	return all
 }
 
-// The method `includes` returns true if the combination `c` contains all
+// includes returns true if the combination `c` contains all
 // settings of the combination `part`.
 func (c Choice) includes(part Choice) bool {
 	return !slices.ContainsFunc(part, func(s Setting) bool { return !slices.Contains(c, s) })

@@ -32,7 +32,7 @@ func (p *pieces) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// The type `names` is a table that assigns a number to each text, in the order
+// names is a table that assigns a number to each text, in the order
 // in which the texts first appear.
 type names struct {
 	all   []string
@@ -105,7 +105,7 @@ func staleReads(r Results) history.Indexes {
 	return nil
 }
 
-// The type `packed` contains all operations as columns. In the columns, numbers
+// packed contains all operations as columns. In the columns, numbers
 // stand for the names of operations and nodes.
 type packed struct {
 	count     int

@@ -36,7 +36,7 @@ type comparedCell struct {
 	HasDelay, HasBaseline         bool
 }
 
-// The function `compare` builds the comparison from the measured availability.
+// compare builds the comparison from the measured availability.
 func compare(r availability.Report) comparison {
 	type column struct{ stage, side string }
 	var columns []column

@@ -39,7 +39,7 @@ type cycleEdge struct {
 	Class, Label, Detail string
 }
 
-// The function `pictures` returns the drawings of a result's cycles. The keys
+// pictures returns the drawings of a result's cycles. The keys
 // are the positions of the anomalies.
 func pictures(r checker.Result) map[int]*cycle {
 	var data struct {

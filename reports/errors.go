@@ -19,7 +19,7 @@ type errorRow struct {
 	at          time.Duration
 }
 
-// The variable `digits` matches numbers in errors, such as ports, processes and
+// digits matches numbers in errors, such as ports, processes and
 // values. Errors that differ only in numbers are counted together.
 var digits = regexp.MustCompile(`[0-9]+`)
 

@@ -33,7 +33,7 @@ func Expected(r Run) string {
 	return NotAsExpected
 }
 
-// The function Found returns the number of anomalies of each kind, sorted by
+// Found returns the number of anomalies of each kind, sorted by
 // name, like "lost (3)".
 func Found(r Run) string { return found(r.Results) }
 

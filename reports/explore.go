@@ -7,7 +7,7 @@ import (
 	"github.com/capstan-dev/capstan/history"
 )
 
-// The type `explored` contains the data that the page's script needs, except
+// explored contains the data that the page's script needs, except
 // the columns. Times are in microseconds.
 type explored struct {
 	Count  int               `json:"count"`

@@ -25,7 +25,7 @@ import (
 //go:embed page
 var pageFiles embed.FS
 
-// The variable `scripts` lists the files of the page's script, in the order in
+// scripts lists the files of the page's script, in the order in
 // which they are joined.
 var scripts = []string{
 	"uplot/uPlot.iife.min.js", "run.js", "filter.js", "view.js", "curves.js", "lanes.js", "detail.js", "keys.js", "main.js",
@@ -134,7 +134,7 @@ func ShowControlsInPage(page string) string {
 	return b.String()
 }
 
-// The type `table` contains either the normal rows of a section, or its
+// table contains either the normal rows of a section, or its
 // additional rows.
 type table struct {
 	Section section

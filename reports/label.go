@@ -133,7 +133,7 @@ func appendStep(b []byte, step json.RawMessage) []byte {
 	return appendPlain(append(appendKey(b, key), ' '), value)
 }
 
-// The function `elements` returns the elements of a JSON list. If v is not a
+// elements returns the elements of a JSON list. If v is not a
 // list, there are no elements.
 func elements(v json.RawMessage) iter.Seq[json.RawMessage] {
 	return func(yield func(json.RawMessage) bool) {

@@ -54,7 +54,7 @@ func groupName(by, name string) string {
 	return showControls(by + " " + name)
 }
 
-// The function `models` returns a table of the consistency models below
+// models returns a table of the consistency models below
 // linearizability. The table shows which models are refuted, and why.
 func models(r consistency.Report) section {
 	s := section{ID: "models", Title: "Consistency models", Head: []string{"model", "verdict", "why"}, Labels: 3, Lead: modelsInShort(r)}
@@ -125,7 +125,7 @@ func refutationResult(r *consistency.Report) []checker.Result {
 	return []checker.Result{res}
 }
 
-// The function `sections` returns the measurements that were possible for a
+// sections returns the measurements that were possible for a
 // history.
 func sections(r Results) []section {
 	var out []section

@@ -31,7 +31,7 @@ type operationList struct {
 	clients map[int]string
 }
 
-// The function `operations` pairs the events of clients. The history may be malformed,
+// operations pairs the events of clients. The history may be malformed,
 // because there must be a report for every history. An event without a partner becomes a
 // separate operation.
 func operations(h *history.History) *operationList {

@@ -350,7 +350,7 @@ func (p *picture) drawSides(buckets []bucket, measured *availability.Report, y f
 	return y - sideGap
 }
 
-// The type `bars` is a path of vertical bars, one for each bucket.
+// bars is a path of vertical bars, one for each bucket.
 type bars struct{ strings.Builder }
 
 func (b *bars) add(i int, bottom, height float64) {
@@ -476,7 +476,7 @@ func timeTicks(end time.Duration, x func(time.Duration) float64) []tick {
 	return ticks
 }
 
-// The function `rows` returns the picture as a table with at most thirty rows.
+// rows returns the picture as a table with at most thirty rows.
 func rows(buckets []bucket, windows []history.Window, end time.Duration) []timelineRow {
 	const lines = 30
 	per := (len(buckets) + lines - 1) / lines

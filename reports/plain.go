@@ -7,7 +7,7 @@ import (
 	"github.com/capstan-dev/capstan/checker/isolation"
 )
 
-// The variable `meanings` explains each anomaly to readers who do not know its
+// meanings explains each anomaly to readers who do not know its
 // name.
 var meanings = map[string]string{
 	"nonlinearizable":     "Clients got answers that contradict each other.",
@@ -96,7 +96,7 @@ func describeProblem(kind string, stale bool) string {
 	}
 }
 
-// The variable `promised` describes what a client may rely on under a model.
+// promised describes what a client may rely on under a model.
 var promised = map[string]string{
 	"linearizable":               `"Linearizable" means that whoever reads sees the latest acknowledged write.`,
 	"regular":                    `"Regular" means that a read returns the latest acknowledged write, or one that is under way.`,

@@ -122,7 +122,7 @@ func Text(w io.Writer, r Run) error {
 	return writeString(w, &b)
 }
 
-// The function Witnesses writes the anomalies of results as text.
+// Witnesses writes the anomalies of results as text.
 func Witnesses(w io.Writer, r Results) error {
 	b := paragraphs{columns: columnsOf(w)}
 	writeWitnesses(&b, r)
@@ -188,7 +188,7 @@ func columnsOf(w io.Writer) int {
 	return usualColumns
 }
 
-// The method wrap breaks long lines at spaces, and indents all lines.
+// wrap breaks long lines at spaces, and indents all lines.
 func (b *paragraphs) wrap(s string, indent int) string {
 	pad := strings.Repeat(" ", indent)
 	var out []string

@@ -314,7 +314,7 @@ func JudgePromise(r Run) string {
 	return PromiseKept
 }
 
-// The function `refutes` returns true if the violations of a check refute a
+// refutes returns true if the violations of a check refute a
 // claim. This rule has exceptions. A violation of linearizability does
 // not refute a weaker claim. An anomaly of transactions does not refute a claim
 // that allows this anomaly. The same is true for the order in which clients see

@@ -73,7 +73,7 @@ type box struct {
 	left, right float64 // edges of the box together with its label
 }
 
-// The method At returns the time when the first operation of the anomaly began.
+// At returns the time when the first operation of the anomaly began.
 func (w *witness) At() time.Duration {
 	if len(w.Ops) == 0 {
 		return 0
@@ -81,7 +81,7 @@ func (w *witness) At() time.Duration {
 	return w.Ops[0].Start
 }
 
-// The function `witnesses` returns the anomalies that the checks found, with
+// witnesses returns the anomalies that the checks found, with
 // their operations. The first anomaly of each kind comes first. The other
 // anomalies follow, up to a limit.
 func witnesses(checks []checker.Result, windows []history.Window, ops *operationList, stale history.Indexes) []witness {

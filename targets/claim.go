@@ -23,7 +23,7 @@ type Claim struct {
 	// which conditions the promise holds. If there is no promise, Condition
 	// explains why. Condition consists of whole sentences, or is empty.
 	Condition string
-	// The field Except lists the kinds of faults that end the promise.
+	// Except lists the kinds of faults that end the promise.
 	Except []string
 	// Stated is true if the users themselves stated the claim. Such a claim is
 	// about the faults that they planned.
@@ -39,7 +39,7 @@ type Claims struct {
 	Workloads map[string]Claim
 }
 
-// The method Of returns the claim for a workload.
+// Of returns the claim for a workload.
 func (c Claims) Of(w workloads.Workload) Claim {
 	if special, ok := c.Workloads[w.Name()]; ok {
 		return special
@@ -117,7 +117,7 @@ func DeadlyFaults() []string {
 // ClockFaults returns the kinds of faults that change the clocks of nodes.
 func ClockFaults() []string { return []string{"clock", "jump", "strobe", "drift"} }
 
-// The method Under returns the claim that remains in a run with these faults.
+// Under returns the claim that remains in a run with these faults.
 // If a fault ends the claim, the result `withdrawn` explains why. The fault
 // disk-damage ends every claim, because no documentation promises anything for
 // data files that were changed from outside.

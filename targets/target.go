@@ -109,7 +109,7 @@ type Level struct {
 // the server.
 const Unchanged = "server"
 
-// The method Optional returns a copy of the level for servers that somebody
+// Optional returns a copy of the level for servers that somebody
 // else has configured. The default of this copy is Unchanged.
 func (l Level) Optional() Level {
 	l.Doc += "; server: as the server is configured"
@@ -179,7 +179,7 @@ type System interface {
 	// it is complete. The error names the node that is not ready, and includes
 	// its last log lines.
 	Ready(context.Context) error
-	// The method Open connects one process to one node. Open does not retry,
+	// Open connects one process to one node. Open does not retry,
 	// and never connects to another node. The calls of the connection follow
 	// the rule of workloads.Client: an error wraps history.ErrNotApplied only
 	// if the call had no effect. A failed Open certainly had no effect.
@@ -187,7 +187,7 @@ type System interface {
 	// Versions returns the versions of the system, e.g. {"postgres": "15.18",
 	// "image": "..."}.
 	Versions() map[string]string
-	// The method Logs writes each node's logs to dir/NODE/*.log.
+	// Logs writes each node's logs to dir/NODE/*.log.
 	Logs(ctx context.Context, dir string) error
 	// Close removes everything that Start created, unless Spec.Keep is set.
 	Close(context.Context) error
@@ -196,7 +196,7 @@ type System interface {
 // Reusable is implemented by systems that several runs can use, one after another.
 type Reusable interface {
 	System
-	// The method Fresh returns a System for another run on the same cluster.
+	// Fresh returns a System for another run on the same cluster.
 	// Ready then creates a new place for the data of this run, so that the run
 	// finds no data of earlier runs.
 	Fresh() System

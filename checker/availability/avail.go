@@ -120,7 +120,7 @@ func (c Counts) Total() int { return c.OK + c.Fail + c.Info }
 func (c Counts) Answered() int { return c.OK + c.Unmet }
 func (c Counts) Refused() int  { return c.Fail - c.Unmet }
 
-// The method Add adds the calls of another Counts.
+// Add adds the calls of another Counts.
 func (c *Counts) Add(o Counts) {
 	c.OK, c.Fail, c.Info, c.Unmet = c.OK+o.OK, c.Fail+o.Fail, c.Info+o.Info, c.Unmet+o.Unmet
 }

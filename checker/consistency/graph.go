@@ -87,7 +87,7 @@ func (g *graph) smallestWitness(size int) int {
 	return size
 }
 
-// The type `clocks` stores a vector clock for each operation. For each chain,
+// clocks stores a vector clock for each operation. For each chain,
 // the vector clock has the number of operations of this chain that come before
 // the operation. The comment of trace explains what a chain is.
 type clocks struct {

@@ -2,7 +2,7 @@ package consistency
 
 import "sort"
 
-// The type `sessions` decides the models read-your-writes, monotonic-reads and
+// sessions decides the models read-your-writes, monotonic-reads and
 // monotonic-writes. The package comment explains pieces. A new piece begins
 // when the process reads a value, then another value of the same key, and then
 // the first value again. Each process begins as if it had just read the initial
@@ -255,7 +255,7 @@ type seenWrites struct {
 	grown [][]growth
 }
 
-// The type `growth` records that a read made further operations of a chain
+// growth records that a read made further operations of a chain
 // visible.
 type growth struct {
 	upto int32 // number of operations of the chain that are visible since then

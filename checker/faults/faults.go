@@ -25,7 +25,7 @@ type Report struct {
 	// kinds first occurred.
 	Kinds   []Kind   `json:"kinds"`
 	Windows []Window `json:"windows"`
-	// The field Before counts the calls before the first fault.
+	// Before counts the calls before the first fault.
 	Before Calls `json:"before"`
 }
 

@@ -30,7 +30,7 @@ type spare struct {
 	register register.Decider
 }
 
-// The type `counts` stores how many calls of a key had each outcome.
+// counts stores how many calls of a key had each outcome.
 type counts struct {
 	calls        int // includes failed calls
 	acknowledged int

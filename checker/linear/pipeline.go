@@ -57,23 +57,23 @@ type object[S, In, Out any] struct {
 	named   string
 	// refute is nil, or finds some conflicts in ops even if `special` does not apply.
 	refute func(spec.Budget) []spec.Conflict
-	// The function `needs` returns, for each operation, the others without
+	// needs returns, for each operation, the others without
 	// which it may look wrong. For example, a read needs the write of its
 	// value.
 	needs func([]spec.Op[In, Out]) [][]int32
-	// The function `prefer` determines in which order the search tries
+	// prefer determines in which order the search tries
 	// operations. If `prefer` is nil, the search first tries the operation that
 	// returned first.
 	prefer preference[In, Out]
-	// The function `reduce` removes or shortens crashed operations before the
+	// reduce removes or shortens crashed operations before the
 	// search, without changing the verdict. If this is impossible for a kind of
 	// object, reduce is nil.
 	reduce func(*object[S, In, Out], []spec.Op[In, Out]) reduction[In, Out]
-	// The function `relax` returns a similar operation that is legal in every
+	// relax returns a similar operation that is legal in every
 	// state. For example, it replaces a compare-and-set by a write of the new
 	// value. If no operation can be replaced in this way, relax is nil.
 	relax func(spec.Op[In, Out]) (spec.Op[In, Out], bool)
-	// The function `tell` explains a witness, and returns further operations to
+	// tell explains a witness, and returns further operations to
 	// show with it. If `tell` has no explanation, it returns "".
 	tell func(*object[S, In, Out], *candidate[In, Out], describer, []shownOp) (string, []shownOp)
 	// state describes a state for porcupine's picture. If it is nil, see describeState.

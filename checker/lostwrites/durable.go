@@ -221,7 +221,7 @@ type Finding struct {
 	Node  string `json:"node,omitempty"`
 	Side  string `json:"side,omitempty"`
 	Phase string `json:"phase,omitempty"`
-	// The field At is the time when the write was acknowledged.
+	// At is the time when the write was acknowledged.
 	At time.Duration `json:"at_ns"`
 	// Events lists the indexes of the events in the witness, in ascending
 	// order.

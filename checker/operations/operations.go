@@ -34,7 +34,7 @@ const (
 	anyShape = scalar | Pair | List | Map
 )
 
-// The type Seen describes an operation or micro-operation that occurs in a
+// Seen describes an operation or micro-operation that occurs in a
 // history.
 type Seen struct {
 	Name  string

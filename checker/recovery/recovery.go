@@ -216,7 +216,7 @@ func Measure(ctx context.Context, h *history.History, o Options) (r Report, ok b
 	return r, true, ctx.Err()
 }
 
-// The type call contains the properties of a call that the measures need.
+// call contains the properties of a call that the measures need.
 type call struct {
 	end      time.Duration
 	latency  time.Duration

@@ -49,7 +49,7 @@ func (w *Writer) Write(e *Event) error {
 // the underlying writer.
 func (w *Writer) Close() error { return w.out.Flush() }
 
-// The type syntax holds the parts of a micro-operation's text that depend on
+// syntax holds the parts of a micro-operation's text that depend on
 // the workload, such as "[:append ".
 type syntax struct{ write, open, close string }
 

@@ -19,7 +19,7 @@ type mix struct {
 // poolKey is a key in use, with the last value that was written to it.
 type poolKey struct{ key, value int32 }
 
-// The constant choices is the length of the list `choice`. This length is a
+// choices is the length of the list `choice`. This length is a
 // power of two.
 const choices = 1 << 12
 

@@ -80,7 +80,7 @@ func (c strength) Check(_ context.Context, h *history.History) (checker.Result, 
 // minReads is the least number of reads from which it matters how many were quiet.
 const minReads = 100
 
-// The type figures holds the numbers on which the result is based.
+// figures holds the numbers on which the result is based.
 type figures struct {
 	ok, afterHeal   int
 	windows, healed int

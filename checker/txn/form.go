@@ -69,7 +69,7 @@ func (f cycleForm) formRefutes() []string {
 	return out
 }
 
-// The type shape describes a cycle with a single anti-dependency, in which one
+// shape describes a cycle with a single anti-dependency, in which one
 // transaction (the reader) did not see a write of another one (the writer). The
 // fields describe the other dependencies, which lead from the writer back to
 // the reader:

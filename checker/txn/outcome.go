@@ -25,7 +25,7 @@ type Outcome struct {
 	RefutedByForm []string
 	// Deprecated: Use RefutedByForm.
 	Besides []string `json:"-"`
-	// The field Open explains in sentences what could not be decided, and why.
+	// Open explains in sentences what could not be decided, and why.
 	Open []string
 	// Notes lists sentences about the limits of the check, for example that the
 	// order of real time is unknown.

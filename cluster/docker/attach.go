@@ -51,7 +51,7 @@ const (
 	composeFolder  = "com.docker.compose.project.working_dir"
 )
 
-// The method matches returns true if the spec selects a container.
+// matches returns true if the spec selects a container.
 func (s AttachSpec) matches(id, name string, labels map[string]string) bool {
 	if slices.ContainsFunc(s.Containers, func(c string) bool { return c == name || len(c) >= shortID && strings.HasPrefix(id, c) }) {
 		return true
@@ -378,7 +378,7 @@ func (f *selection) shareNetwork() {
 	})
 }
 
-// The method gateways returns the possible source addresses of connections from
+// gateways returns the possible source addresses of connections from
 // clients on the host.
 func (f *selection) gateways() (all []netip.Addr) {
 	for _, c := range f.containers {

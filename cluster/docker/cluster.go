@@ -250,7 +250,7 @@ func (c *Cluster) bringUp(ctx context.Context, holder string, v6 bool) error {
 	)
 }
 
-// The method labels returns the labels of the owner and the run. If n is not
+// labels returns the labels of the owner and the run. If n is not
 // nil, the labels of the node are added.
 func (c *Cluster) labels(n *Node) map[string]string {
 	l := maps.Clone(c.owner)

@@ -110,7 +110,7 @@ func (e *Engine) EnsureImage(ctx context.Context, img Image) (ImageFacts, error)
 	return ImageFacts{}, noImageError(img, causes)
 }
 
-// The method candidates returns the tags of the images that the policy allows:
+// candidates returns the tags of the images that the policy allows:
 // the official image and the local image. `archive` contains the files from
 // which the local image is built.
 func (e *Engine) candidates(img Image) (official, local string, archive []byte, err error) {
@@ -292,7 +292,7 @@ type message struct {
 	ProgressDetail            struct{ Current, Total int64 }
 }
 
-// The type downloads tells how many bytes of each layer have arrived, and how
+// downloads tells how many bytes of each layer have arrived, and how
 // many bytes the layer has.
 type downloads map[string][2]int64
 

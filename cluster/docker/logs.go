@@ -143,7 +143,7 @@ func (c *Cluster) Tail(ctx context.Context, node string, lines int) (string, err
 	return text, nil
 }
 
-// The method tail does the same as Cluster.Tail for any container.
+// tail does the same as Cluster.Tail for any container.
 func (e *Engine) tail(ctx context.Context, id string, lines int) (string, error) {
 	var buf bytes.Buffer
 	if err := e.copyLog(ctx, id, strconv.Itoa(lines), false, &buf); err != nil {

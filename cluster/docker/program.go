@@ -31,7 +31,7 @@ const agentDir = "/capstan"
 type program struct {
 	files []File
 	argv  []string
-	// The field `local` is the path of the same program for the machine of this
+	// local is the path of the same program for the machine of this
 	// process.
 	local string
 }

@@ -165,7 +165,7 @@ func cpuLimit(r container.Resources) float64 {
 	return 0
 }
 
-// The type stats holds the engine's statistics of a container at one moment.
+// stats holds the engine's statistics of a container at one moment.
 type stats struct{ container.StatsResponse }
 
 func (r *Resources) stats(ctx context.Context, id string) (s stats, err error) {

@@ -40,7 +40,7 @@ func subnetsOf(n uint32) subnetPair {
 	}
 }
 
-// The method gateways returns the addresses of the host in the network.
+// gateways returns the addresses of the host in the network.
 func (p subnetPair) gateways(v6 bool) []netip.Addr {
 	gs := []netip.Addr{addressIn(p.v4, gateway)}
 	if v6 {

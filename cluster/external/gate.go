@@ -51,7 +51,7 @@ func (g *gate) reset() {
 	}
 }
 
-// The method `state` returns how the gate cuts a direction, and a channel that
+// state returns how the gate cuts a direction, and a channel that
 // closes when the cut changes. If the direction is cut and `counts` is true,
 // `state` adds one to the number of blocked writes and connections.
 func (g *gate) state(w direction, counts bool) (cluster.Cut, <-chan struct{}) {

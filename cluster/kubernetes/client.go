@@ -112,7 +112,7 @@ func (c *Client) loadConfig() error {
 	return err
 }
 
-// The method pods directs a request to the pods of the namespace, or to a path
+// pods directs a request to the pods of the namespace, or to a path
 // below them.
 func (c *Client) pods(r *rest.Request, path ...string) *rest.Request {
 	return r.AbsPath("/api/v1/namespaces", c.Namespace, "pods").Suffix(path...)

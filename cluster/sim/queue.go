@@ -57,7 +57,7 @@ func (q *queue) push(at time.Duration, e event) (slot, gen uint32) {
 	return slot, q.gens[slot]
 }
 
-// The method cancel cancels an event, but leaves its key in the heap. It would
+// cancel cancels an event, but leaves its key in the heap. It would
 // cost more time to remove the key now than to skip it later.
 func (q *queue) cancel(slot, gen uint32) {
 	if int(slot) < len(q.gens) && q.gens[slot] == gen && !q.dead[slot] {

@@ -43,5 +43,5 @@ func (d Delay) sample(r *rand.Rand) time.Duration {
 	return d.Base + time.Duration(min(r.ExpFloat64(), 10)*float64(d.Jitter))
 }
 
-// The method longest returns the greatest possible delay.
+// longest returns the greatest possible delay.
 func (d Delay) longest() time.Duration { return d.Base + 10*d.Jitter }

@@ -12,7 +12,7 @@ import (
 // also does not get the signals of the terminal.
 func ownSession() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
 
-// The function resized returns a channel that gets a signal whenever the size
+// resized returns a channel that gets a signal whenever the size
 // of the terminal changes.
 func resized() <-chan os.Signal {
 	c := make(chan os.Signal, 1)

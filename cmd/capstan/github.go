@@ -27,7 +27,7 @@ const (
 type runSummary struct {
 	name, headline, reason string
 	code                   int
-	// The field details contains a picture of the run, and its witness.
+	// details contains a picture of the run, and its witness.
 	details string
 	// If the plan is a file, the field at is the place to which the result belongs.
 	at *plan.Error
@@ -105,7 +105,7 @@ func (a *app) publishStep(all []runSummary, table string) error {
 	return nil
 }
 
-// The function summary returns the text for the summary of a step. For one run,
+// summary returns the text for the summary of a step. For one run,
 // the text is the verdict with its details. For several runs, the text first
 // lists the runs with a problem, the worst first. After these runs, the text
 // contains the table of all runs.

@@ -129,10 +129,10 @@ type app struct {
 	args []string
 	// waitsForPipes means that no time limit applies while another program writes a history.
 	waitsForPipes bool
-	// The function hide makes sure that the secrets of an endpoint never appear
+	// hide makes sure that the secrets of an endpoint never appear
 	// in `out` and `err`.
 	hide func(plan.Endpoint)
-	// The function mask removes the secrets of endpoints from a text for any
+	// mask removes the secrets of endpoints from a text for any
 	// other output.
 	mask func(string) string
 	// The context `stop` ends at the first signal. Then commands begin nothing
@@ -141,7 +141,7 @@ type app struct {
 	// holding is true while there is something to heal or to remove. While
 	// holding is false, a signal ends the process at once.
 	holding atomic.Bool
-	// The function endWithoutReader ends the command because nobody reads its
+	// endWithoutReader ends the command because nobody reads its
 	// output any more, as in `capstan run | head`. It counts as the first signal.
 	endWithoutReader func()
 }
@@ -198,7 +198,7 @@ type maskingWriter struct {
 	mu    sync.Mutex // several runs of a matrix may write at the same time
 	masks []func(string) string
 	err   error
-	// The function noReader is called if nobody reads the output any more.
+	// noReader is called if nobody reads the output any more.
 	noReader func()
 }
 

@@ -82,7 +82,7 @@ type cell struct {
 	harness.Experiment
 }
 
-// The method cells returns all runs of a matrix, or the mistakes in their
+// cells returns all runs of a matrix, or the mistakes in their
 // plans.
 func (f *planFlags) cells(cmd *cobra.Command, args, vary []string, repeat int) ([]cell, error) {
 	var axes []plan.Axis

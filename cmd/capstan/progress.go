@@ -228,7 +228,7 @@ func (s *screen) followRun(name string) *progress {
 	return p
 }
 
-// The type progress shows people how far a run is. It implements
+// progress shows people how far a run is. It implements
 // harness.Progress.
 type progress struct {
 	*screen

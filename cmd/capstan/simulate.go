@@ -96,7 +96,7 @@ func (o *simulateOptions) flags(f *pflag.FlagSet) {
 	f.StringVar(&o.answers, "answers", "", "`FILE` for a list of the added anomalies and their transactions, as JSON")
 }
 
-// The type answers lists the anomalies that a checker should find in the
+// answers lists the anomalies that a checker should find in the
 // history.
 type answers struct {
 	Isolation    string   `json:"isolation"`

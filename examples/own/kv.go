@@ -123,7 +123,7 @@ func (s *store) timeAfter(v version) int {
 	return s.clock
 }
 
-// The method newest returns the latest version of a key. With a quorum, the
+// newest returns the latest version of a key. With a quorum, the
 // method asks a majority of the nodes. Without a quorum, the method returns the
 // version on this node.
 func (s *store) newest(key string) (version, error) {

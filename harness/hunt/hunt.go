@@ -33,7 +33,7 @@ import (
 type Options struct {
 	// Runs is the number of runs after which the hunt ends. 0 means no limit.
 	Runs int
-	// The field Each contains the options for every run. Each.Stop ends the
+	// Each contains the options for every run. Each.Stop ends the
 	// hunt.
 	Each harness.Options
 	// Found is called with each new finding. Count is called before each run, with the numbers

@@ -36,7 +36,7 @@ type Model struct {
 	neverGuessed bool
 	// lastResort is true if the model is guessed only if no other model fits.
 	lastResort bool
-	// The field levels lists the names of the consistency models that can be
+	// levels lists the names of the consistency models that can be
 	// checked for these operations.
 	levels []string
 	check  func(Options) (checker.Checker, error)

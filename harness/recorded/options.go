@@ -61,7 +61,7 @@ type Options struct {
 	// not count.
 	Timeout time.Duration
 	Memory  int64
-	// The field Without lists the steps that the check leaves out, see
+	// Without lists the steps that the check leaves out, see
 	// linear.Steps.
 	Without []string
 	// Shrink also searches for the fewest transactions that show the first
@@ -203,7 +203,7 @@ func (o Options) staleness() staleness.Options {
 	return staleness.Options{Init: json.RawMessage(o.Init), IgnoreNilReads: o.nilMatchesAny()}
 }
 
-// The method models returns the options for the consistency models that are
+// models returns the options for the consistency models that are
 // weaker than linearizability.
 func (o Options) models() consistency.Options {
 	return consistency.Options{Init: json.RawMessage(o.Init), IgnoreNilReads: o.nilMatchesAny(), FailedCAS: o.FailedCAS, Memory: o.Memory}

@@ -17,7 +17,7 @@ import (
 type candidate struct {
 	plan.Plan
 	faults []history.Window
-	// The field nodes lists the names of all nodes.
+	// nodes lists the names of all nodes.
 	nodes []string
 }
 

@@ -33,7 +33,7 @@ type Options struct {
 	Dir string
 	// Budget is the time limit for all runs together.
 	Budget time.Duration
-	// The field Each contains the options for every run. Each.Stop ends the
+	// Each contains the options for every run. Each.Stop ends the
 	// search, too.
 	Each harness.Options
 	// Say is called with the result of each plan that was tried.

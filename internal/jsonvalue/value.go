@@ -142,7 +142,7 @@ func Canonical(v json.RawMessage) string {
 // IsNull returns true for null and for an empty value.
 func IsNull(v json.RawMessage) bool { return len(v) == 0 || string(v) == "null" }
 
-// The function Elements calls f with each element of the list v. `ok` is false
+// Elements calls f with each element of the list v. `ok` is false
 // if v is not a list.
 func Elements(v json.RawMessage, f func(json.RawMessage)) (ok bool) {
 	if len(v) < 2 || v[0] != '[' || v[len(v)-1] != ']' {

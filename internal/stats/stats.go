@@ -15,7 +15,7 @@ type Share struct {
 	All int `json:"all"`
 }
 
-// The method Of returns the share as a number from 0 to 1.
+// Of returns the share as a number from 0 to 1.
 func (s Share) Of() float64 { return float64(s.N) / float64(max(1, s.All)) }
 
 // Add counts one more trial. hit is true if the trial had the result that N
@@ -39,7 +39,7 @@ func (s Share) Interval() (low, high float64) {
 	return max(0, (middle-half)/(1+z*z/n)), min(1, (middle+half)/(1+z*z/n))
 }
 
-// The method Exceeds returns the probability that chance alone makes s as much
+// Exceeds returns the probability that chance alone makes s as much
 // greater than `other` as it is, or even more (Fisher's exact test, one-sided).
 func (s Share) Exceeds(other Share) float64 {
 	hits, all := s.N+other.N, s.All+other.All

@@ -45,7 +45,7 @@ func Start(t testing.TB) *Browser {
 	return &Browser{ctx}
 }
 
-// The type Look describes how a page is shown.
+// Look describes how a page is shown.
 type Look struct {
 	Width, Height int64 // 1280 x 720 if they are 0
 	Dark, Print   bool

@@ -37,7 +37,7 @@ const (
 	Night = "night"
 )
 
-// The function Asked skips the test unless CAPSTAN_REQUIRE names what the test
+// Asked skips the test unless CAPSTAN_REQUIRE names what the test
 // needs. The parameter `thing` is one of the constants above.
 func Asked(t testing.TB, thing string) {
 	t.Helper()

@@ -45,7 +45,7 @@ func Parse(t testing.TB, text string) *history.History {
 	return h
 }
 
-// The function Kinds lists the anomalies of a result with their events, as in
+// Kinds lists the anomalies of a result with their events, as in
 // "lost[0 1 4 5] stale[2 3]".
 func Kinds(res checker.Result) string {
 	var out []string

@@ -224,7 +224,7 @@ func (r *Reader) Fields(f Field, read map[string]func(Field)) {
 	})
 }
 
-// The method Each calls the function `do` for each entry of a mapping. The
+// Each calls the function `do` for each entry of a mapping. The
 // arguments of this function are the name of the entry, the place of the name,
 // and the value.
 func (r *Reader) Each(f Field, do func(name string, at, value Field)) {

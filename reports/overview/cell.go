@@ -49,7 +49,7 @@ func Group(runs []Run) []*Cell {
 	return cells
 }
 
-// The method split returns a cell for each run.
+// split returns a cell for each run.
 func (c *Cell) split() []*Cell {
 	var all []*Cell
 	for _, r := range c.Runs {
@@ -89,7 +89,7 @@ func (c *Cell) Name() string {
 	return cmp.Or(strings.Join(words, " "), c.Runs[0].Name)
 }
 
-// The method `worst` returns the run that the cell shows first.
+// worst returns the run that the cell shows first.
 func (c *Cell) worst() Run {
 	surprise := map[bool]int{true: 0, false: 1}
 	return slices.MinFunc(c.Runs, func(a, b Run) int {
@@ -157,7 +157,7 @@ func (c *Cell) Repeated() string {
 	return text
 }
 
-// The method Stands returns the strongest models that no run refuted. The
+// Stands returns the strongest models that no run refuted. The
 // result `decided` is false if these models are unknown for at least one run.
 func (c *Cell) Stands() (models []string, decided bool) {
 	var each [][]string

@@ -122,7 +122,7 @@ func findSlowdown(now, before *Cell) *Change {
 	return change
 }
 
-// The function `values` returns the values of one figure, for all runs that
+// values returns the values of one figure, for all runs that
 // have this figure.
 func values(c *Cell, of func(Run) (float64, bool)) []float64 {
 	var all []float64
@@ -186,7 +186,7 @@ func repeatable(now, before *Cell) bool {
 // are no such runs, the field Before or the field Now is nil.
 type Comparison struct {
 	Before, Now *Cell
-	// The field Differs lists the settings that only one of the two cells has.
+	// Differs lists the settings that only one of the two cells has.
 	Differs []string
 }
 

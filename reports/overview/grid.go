@@ -36,7 +36,7 @@ type row struct {
 
 const mostColumns = 12
 
-// The method `grids` returns a grid for each plan that has a title and several
+// grids returns a grid for each plan that has a title and several
 // cells. All other cells are in the first grid. There is always at least one
 // grid.
 func (o *Overview) grids() []grid {
@@ -184,7 +184,7 @@ func makeRow(c *Cell, differ differences, columns int) row {
 	return w
 }
 
-// The method `promise` describes what the system promises at the level of the
+// promise describes what the system promises at the level of the
 // row. A fault of one cell may suspend a promise that the other cells have.
 func (w row) promise() (text string) {
 	for _, c := range w.Cells {
@@ -218,7 +218,7 @@ func describePromise(r Run) string {
 	return "promises to be " + modelNames([]string{r.Claim})
 }
 
-// The type `differences` contains the levels and settings that only some runs
+// differences contains the levels and settings that only some runs
 // of a group have. The kind of disk does not count as a difference if all runs
 // with the same faults have the same kind of disk.
 type differences struct {
@@ -272,7 +272,7 @@ type faultNames struct {
 
 func (f faultNames) of(c *Cell) int { return f.at[strings.Join(c.Runs[0].Faults, "\n")] }
 
-// The function `columns` returns short names for the faults, unless a short
+// columns returns short names for the faults, unless a short
 // name would be ambiguous.
 func columns(cells []*Cell) faultNames {
 	f := faultNames{at: map[string]int{}}

@@ -120,11 +120,11 @@ func symbolOf(o Outcome) string {
 
 // view contains the texts that describe a cell.
 type view struct {
-	// The field Broken describes the promise that was broken.
+	// Broken describes the promise that was broken.
 	Broken                                    string
 	Name, Word, Link, Repeated, Found, Stands string
 	Sides                                     []Side
-	// The field Data describes stale reads and lost writes.
+	// Data describes stale reads and lost writes.
 	Data    []string
 	Times   []timing
 	Changes []Change

@@ -55,7 +55,7 @@ const (
 	maxName                     = 62 // characters that fit beside the panels
 )
 
-// The type `measured` contains the data of one line of the picture.
+// measured contains the data of one line of the picture.
 type measured struct {
 	name     string
 	models   []string

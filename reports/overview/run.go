@@ -85,7 +85,7 @@ type Run struct {
 	// Missed lists the requirements of the plan that were not met, or not
 	// measured.
 	Missed []string `json:"missed,omitempty"`
-	// The field Stands lists the strongest consistency models that the history
+	// Stands lists the strongest consistency models that the history
 	// does not refute. Decided is false if the checks did not determine these
 	// models.
 	Stands  []string `json:"stands,omitempty"`
@@ -111,7 +111,7 @@ type Figures struct {
 	Gap time.Duration `json:"gap_ns"`
 	// Duration is the time from the first operation to the last.
 	Duration time.Duration `json:"took_ns"`
-	// The field Ready is the time from the start of the command until the
+	// Ready is the time from the start of the command until the
 	// cluster was ready. Memory is the mean memory of the nodes in bytes. Rate
 	// is the number of ok operations per second.
 	Ready  time.Duration `json:"ready_ns"`
@@ -236,7 +236,7 @@ func recordedFaults(r reports.Results) (names []string) {
 	return names
 }
 
-// The function `settings` returns the fields of a plan that change what a run
+// settings returns the fields of a plan that change what a run
 // measures. Fields of the plan that have their own field in Run are left out.
 func settings(p plan.Plan) []string {
 	if p.Target == "" {
@@ -353,7 +353,7 @@ func answered(a *availability.Report) []Side {
 	return sides
 }
 
-// The function `latencies` returns the latency of the most frequent operation
+// latencies returns the latency of the most frequent operation
 // that reads, and of the most frequent operation that may write. Both latencies
 // come from the side on which most calls were answered.
 func latencies(a *availability.Report, stage string) (all Latencies) {

@@ -14,10 +14,10 @@ const (
 	commitLog  = `Cassandra documentation, "Storage Engine"`
 )
 
-// The function `claims` returns what the documentation promises.
+// claims returns what the documentation promises.
 func claims(spec targets.Spec) targets.Claims { return promises().Claims(spec) }
 
-// The function `promises` returns the promises for the topologies that capstan
+// promises returns the promises for the topologies that capstan
 // starts. Only lightweight transactions are linearizable. Sets and counters
 // never use them. A batch of conditions and writes in one partition is one
 // lightweight transaction. If a transaction reads at a serial level, and then

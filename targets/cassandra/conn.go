@@ -75,7 +75,7 @@ func (c *Conn) readRegister(cql string, args ...any) *gocql.Query {
 	return c.readQuery(cql, args...)
 }
 
-// The method `write` executes a plain write.
+// write executes a plain write.
 func (c *Conn) write(ctx context.Context, cql string, args ...any) error {
 	if c.Closed() {
 		return targets.ErrClosed

@@ -15,7 +15,7 @@ import (
 // external is the topology of a system that somebody else runs.
 const external = "external"
 
-// The function `join` returns a system that somebody else runs. Each run has a
+// join returns a system that somebody else runs. Each run has a
 // keyspace of its own.
 func join(spec targets.Spec) (targets.System, error) {
 	endpoints, err := cqlclient.Form().Parse(spec.Endpoints)

@@ -12,7 +12,7 @@ import (
 	"github.com/capstan-dev/capstan/targets/internal/cqlclient"
 )
 
-// The constant `everywhere` is the name of a keyspace whose rows are on every
+// everywhere is the name of a keyspace whose rows are on every
 // node.
 const everywhere = "capstan_everywhere"
 
@@ -84,7 +84,7 @@ func (s *system) checkNode(ctx context.Context, ses *cqlclient.Session, _ string
 	return nil
 }
 
-// The method `tables` returns the statements that create the run's keyspace,
+// tables returns the statements that create the run's keyspace,
 // and the tables of the workloads in it.
 func (s *system) tables(r ring) []string {
 	with := " WITH read_repair = 'BLOCKING'"

@@ -18,7 +18,7 @@ const replicas = 3
 // ring describes which nodes there are, and in which datacenters they are.
 type ring struct {
 	names []string
-	// The field `dcs` maps each datacenter to the list of its nodes.
+	// dcs maps each datacenter to the list of its nodes.
 	dcs map[string][]string
 }
 
@@ -98,7 +98,7 @@ func (r ring) levelsOverlap(read, write string) bool {
 	return true
 }
 
-// The type `need` describes how many replicas a request waits for. The field
+// need describes how many replicas a request waits for. The field
 // `total` is the number of replicas in all datacenters together. The field
 // perDatacenter contains the minimum in each datacenter.
 type need struct {

@@ -73,7 +73,7 @@ func (d *Deployment) RestartServer(ctx context.Context, node string) error {
 	return Poll(limit, PollEvery, func() error { return d.Procs.Start(limit, node) })
 }
 
-// The type `faults` implements cluster.Processes for the injection of faults.
+// faults implements cluster.Processes for the injection of faults.
 // It also records which servers a fault has ended, because the target itself
 // may have stopped other servers.
 type faults struct {

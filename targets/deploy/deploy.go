@@ -48,7 +48,7 @@ type Config struct {
 	// the clients calls its Start again, with the same Spec, and then only Open. So Open
 	// must not depend on Ready, or on random names other than PlaceOf.
 	Portable bool
-	// The function Now asks a node for its time. Now is nil if the system has
+	// Now asks a node for its time. Now is nil if the system has
 	// no command that returns the time.
 	Now func(ctx context.Context, node string) (time.Time, error)
 }
@@ -102,7 +102,7 @@ type Deployment struct {
 	mu       sync.Mutex
 	versions map[string]string
 	removed  map[string]bool // nodes that were taken out of the system
-	// The field `withdrawn` lists the reasons why the system's claims do not
+	// withdrawn lists the reasons why the system's claims do not
 	// apply to this run any more.
 	withdrawn []string
 	ended     map[string]bool // nodes whose servers a fault has ended

@@ -35,7 +35,7 @@ type Endpoint struct {
 	TLS *tls.Config
 }
 
-// The variable `options` lists the options that an endpoint can have, unless
+// options lists the options that an endpoint can have, unless
 // the driver reads them itself.
 var options = []string{"tls", "cafile", "certfile", "keyfile"}
 

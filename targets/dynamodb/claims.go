@@ -14,10 +14,10 @@ const (
 	scyllaLog  = `ScyllaDB documentation, "commitlog_sync"`
 )
 
-// The function `claims` returns what the documentation promises.
+// claims returns what the documentation promises.
 func claims(spec targets.Spec) targets.Claims { return promises().Claims(spec) }
 
-// The function `promises` returns the promises of all systems with this API.
+// promises returns the promises of all systems with this API.
 // Amazon's guide is only about Amazon's own endpoints. Our transactions read
 // with TransactGetItems, and then write with TransactWriteItems, under the
 // condition that nothing has changed since the read.

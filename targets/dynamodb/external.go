@@ -25,10 +25,10 @@ import (
 // one. Only DynamoDB itself uses the region.
 const region = "us-east-1"
 
-// The constant `form` shows how an endpoint looks.
+// form shows how an endpoint looks.
 const form = "https://dynamodb.eu-central-1.amazonaws.com or http://127.0.0.1:8000"
 
-// The function `join` returns a system that somebody else runs. Each run has a
+// join returns a system that somebody else runs. Each run has a
 // table of its own.
 func join(ctx context.Context, spec targets.Spec) (targets.System, error) {
 	if len(spec.Endpoints) != 1 {

@@ -14,7 +14,7 @@ import (
 	"github.com/capstan-dev/capstan/targets/internal/singleconn"
 )
 
-// The function `connect` opens a connection, with TLS if the URL requires it.
+// connect opens a connection, with TLS if the URL requires it.
 func connect(ctx context.Context, address string, dial func(context.Context) (net.Conn, error)) (*singleconn.HTTP, error) {
 	u, err := url.Parse(address)
 	if err != nil {

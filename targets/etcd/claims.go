@@ -5,7 +5,7 @@ import (
 	"github.com/capstan-dev/capstan/targets/internal/promise"
 )
 
-// The function `claims` returns what the documentation promises.
+// claims returns what the documentation promises.
 func claims(spec targets.Spec) targets.Claims { return promises().Claims(spec) }
 
 func promises() promise.Table {

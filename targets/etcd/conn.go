@@ -24,7 +24,7 @@ import (
 // When Closed returns true, the caller must open a new Conn.
 type Conn struct {
 	s *session
-	// The field `reads` contains the options for all read requests.
+	// reads contains the options for all read requests.
 	reads  []clientv3.OpOption
 	fenced bool
 	held   map[int]int64 // the tokens of this process' locks

@@ -64,7 +64,7 @@ func (s *system) askMember(ctx context.Context, node string, members int) (*pb.S
 	return status, nil
 }
 
-// The method `primaries` returns the members that believe that they are the
+// primaries returns the members that believe that they are the
 // leader. Members that do not answer are left out.
 func (s *system) primaries(ctx context.Context) ([]string, error) {
 	return s.FindNodes(ctx, s.Members(), s.leads)

@@ -85,7 +85,7 @@ type token struct {
 	text atomic.Value
 }
 
-// The method `get` logs the user in and stores the token, unless there already
+// get logs the user in and stores the token, unless there already
 // is a token.
 func (t *token) get(ctx context.Context, channel *singleconn.Channel, e deploy.Endpoint) error {
 	t.mu.Lock()

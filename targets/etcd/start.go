@@ -104,7 +104,7 @@ func (s *system) nodes(spec targets.Spec, image docker.ImageFacts) []docker.Node
 	return nodes
 }
 
-// The function `arguments` returns the arguments that start a member. The
+// arguments returns the arguments that start a member. The
 // parameter `members` lists all members of the cluster. The parameter `state`
 // says whether the cluster is "new" or "existing". The arguments about the
 // cluster only have an effect if the disk of the member is empty.

@@ -5,7 +5,7 @@ import (
 	"github.com/capstan-dev/capstan/targets/internal/promise"
 )
 
-// The type `chapters` names the chapters of a manual that contain promises.
+// chapters names the chapters of a manual that contain promises.
 type chapters struct{ levels, snapshots, flushing, replication string }
 
 func manualOf(spec targets.Spec) chapters {
@@ -33,7 +33,7 @@ const (
 	galeraLevels = `Galera Cluster documentation, "Isolation Levels"`
 )
 
-// The function `claims` returns what the documentation promises.
+// claims returns what the documentation promises.
 func claims(spec targets.Spec) targets.Claims { return promises(manualOf(spec)).Claims(spec) }
 
 func promises(m chapters) promise.Table {

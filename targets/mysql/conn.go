@@ -66,7 +66,7 @@ func (s *system) Endpoints(node string) []string {
 	return []string{"mysql://" + admin + "@" + addr + "/" + s.database}
 }
 
-// The type Statements executes statements that a user has written, on any
+// Statements executes statements that a user has written, on any
 // server that speaks the protocol of MySQL.
 type Statements = myclient.Statements
 

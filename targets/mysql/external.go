@@ -11,7 +11,7 @@ import (
 	"github.com/capstan-dev/capstan/targets/internal/myclient"
 )
 
-// The function `join` returns a system that somebody else runs. Each run has a
+// join returns a system that somebody else runs. Each run has a
 // database of its own.
 func join(spec targets.Spec) (targets.System, error) {
 	endpoints, err := myclient.Form().Parse(spec.Endpoints)

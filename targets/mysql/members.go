@@ -17,7 +17,7 @@ const joinTimeout = 60 * time.Second
 
 var errPrimary = errors.New("the primary cannot be removed: transfer its role first")
 
-// The method `members` returns the membership changes that the topology
+// members returns the membership changes that the topology
 // supports.
 func (s *system) members() *cluster.Members {
 	m := &cluster.Members{Upgrade: s.Upgrade}
@@ -57,7 +57,7 @@ func (s *system) listGalera(ctx context.Context) ([]string, error) {
 	})
 }
 
-// The method `remove` stops a replica.
+// remove stops a replica.
 func (s *system) remove(ctx context.Context, node string) error {
 	if node == s.primary.Node() {
 		return fmt.Errorf("remove %s: %w", node, errPrimary)
@@ -218,7 +218,7 @@ func (s *system) allowWrites(ctx context.Context, node string) error {
 // stop before its slave_net_timeout of 4 s has passed.
 const promoteTimeout, tryTimeout = time.Minute, 15 * time.Second
 
-// The method `promote` makes a replica the primary, and returns when the node
+// promote makes a replica the primary, and returns when the node
 // confirms its new role. An attempt without an answer may have succeeded partly
 // or completely, so all steps can be repeated.
 func (s *system) promote(ctx context.Context, node string) error {

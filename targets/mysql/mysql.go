@@ -72,7 +72,7 @@ func (Target) Topologies() []targets.Topology {
 	}
 }
 
-// The function `levels` returns the levels of one topology together with the
+// levels returns the levels of one topology together with the
 // common levels.
 func levels(own ...targets.Level) []targets.Level {
 	all := append(own, myclient.Isolation(),

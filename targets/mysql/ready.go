@@ -189,7 +189,7 @@ func (s *system) followPrimary(ctx context.Context, ses *myclient.Session, prima
 	return ses.Script(ctx, append(slices.Clone(s.dialect.forget), s.dialect.follow(primary)...)...)
 }
 
-// The method `primaries` returns the nodes that accept writes. Nodes that do
+// primaries returns the nodes that accept writes. Nodes that do
 // not answer are left out.
 func (s *system) primaries(ctx context.Context) ([]string, error) {
 	return s.FindNodes(ctx, s.Members(), func(ctx context.Context, node string) bool {

@@ -46,7 +46,7 @@ type system struct {
 	dialect dialect
 	// database contains the tables of the run.
 	database string
-	// The field `primary` records which node is primary, except for Galera. If
+	// primary records which node is primary, except for Galera. If
 	// another node becomes primary, data that this node does not have is
 	// discarded.
 	primary *deploy.Primary
@@ -139,7 +139,7 @@ func (s *system) nodes(spec targets.Spec, image string) []docker.NodeSpec {
 	return nodes
 }
 
-// The method `roles` returns the additional options of the primary and of the
+// roles returns the additional options of the primary and of the
 // replicas.
 func (s *system) roles(spec targets.Spec) (primary, replica []string) {
 	primary, replica = []string{"--read-only=0"}, []string{"--read-only=1"}
@@ -149,7 +149,7 @@ func (s *system) roles(spec targets.Spec) (primary, replica []string) {
 	return primary, replica
 }
 
-// The method `settings` returns the options of the servers. All nodes have the
+// settings returns the options of the servers. All nodes have the
 // same options, so that each node can become the primary.
 func (s *system) settings(spec targets.Spec) []string {
 	set := []string{

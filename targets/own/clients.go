@@ -22,7 +22,7 @@ import (
 	"github.com/capstan-dev/capstan/targets/deploy"
 )
 
-// The type `clients` opens connections to the nodes of a system.
+// clients opens connections to the nodes of a system.
 type clients struct {
 	s       *system
 	spec    targets.Spec
@@ -54,7 +54,7 @@ func newClients(s *system, spec targets.Spec, address func(string) (string, erro
 	return c
 }
 
-// The method `open` connects a process to a node. An error proves that nothing
+// open connects a process to a node. An error proves that nothing
 // happened.
 func (c *clients) open(ctx context.Context, node string) (io.Closer, error) {
 	if c.s.connect != nil {

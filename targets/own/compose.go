@@ -30,7 +30,7 @@ type composeStack struct {
 	s      *system
 	docker *docker.Cluster
 	engine *docker.Engine
-	// The field `project` is the name of the project.
+	// project is the name of the project.
 	project string
 	view    *cluster.Cluster
 	keep    bool

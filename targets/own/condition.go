@@ -27,7 +27,7 @@ type condition struct {
 // meanings tells what the answers of a system mean, except for those that the
 // HTTP status alone explains.
 type meanings struct {
-	// The field `fail` proves that a request had no effect, and the field `unmet`
+	// fail proves that a request had no effect, and the field `unmet`
 	// that its condition did not hold. After an answer in `errors`, the outcome is
 	// unknown. If the field `ok` is set, a write is done only if it meets one of these.
 	ok, fail, unmet, errors []condition

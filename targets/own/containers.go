@@ -22,7 +22,7 @@ import (
 	"github.com/capstan-dev/capstan/targets/deploy"
 )
 
-// The type `containers` is a system that runs in containers which capstan has
+// containers is a system that runs in containers which capstan has
 // created.
 type containers struct {
 	*deploy.Deployment
@@ -192,7 +192,7 @@ func (g group) nodeSpecs(all []group, spec targets.Spec, image docker.ImageFacts
 	return nodes
 }
 
-// The type `variables` contains the values that commands and environments can
+// variables contains the values that commands and environments can
 // use as ${NAME}.
 type variables map[string]string
 
@@ -254,7 +254,7 @@ func (c *containers) await(ctx context.Context, by *clients, nodes []string) err
 	})
 }
 
-// The method `primaries` asks all nodes for the leader, and returns the nodes
+// primaries asks all nodes for the leader, and returns the nodes
 // that say that they are the leader.
 func (c *clients) primaries(ctx context.Context, nodes []string) (all []string, err error) {
 	var errs []error

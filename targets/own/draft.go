@@ -11,7 +11,7 @@ import (
 	"text/template"
 )
 
-// The type Where describes how the nodes of a system are started or reached.
+// Where describes how the nodes of a system are started or reached.
 // Only one of the fields is set.
 type Where struct {
 	Image, Build, Compose string

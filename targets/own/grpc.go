@@ -30,7 +30,7 @@ import (
 type grpcConn struct {
 	*singleconn.Channel
 	s *system
-	// The field `methods` contains the descriptions of the known methods, by
+	// methods contains the descriptions of the known methods, by
 	// their paths. All connections share this map.
 	methods *sync.Map
 }

@@ -24,7 +24,7 @@ type httpConn struct {
 	*singleconn.HTTP
 	s    *system
 	host string
-	// The function `dial` opens another connection to the same node.
+	// dial opens another connection to the same node.
 	dial func(context.Context) (net.Conn, error)
 	// If `single` is true, each request needs a new connection. The field `used`
 	// is true if this connection has carried a request.
@@ -133,7 +133,7 @@ func (a accepted) Error() string {
 	return a.error.Error() + " (this status says that the operation may happen later, or never)"
 }
 
-// The type usualAnswers knows how a system answered before the run that a key
+// usualAnswers knows how a system answered before the run that a key
 // is absent, and that it has written a value. The status alone does not prove
 // this. A proxy also answers 404 if it has no node for a request, and a web
 // server if it is shutting down. Some systems answer 200 and only explain in the

@@ -61,7 +61,7 @@ func (f keySpace) ownElements(all []int) []int {
 	return some
 }
 
-// The method `wrap` returns a store that uses the keys of this run. The
+// wrap returns a store that uses the keys of this run. The
 // parameter `store` comes from the calling program.
 func (f keySpace) wrap(store any) any {
 	switch s := store.(type) {

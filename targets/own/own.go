@@ -74,7 +74,7 @@ func (s *system) describe() targets.Topology {
 	return top
 }
 
-// The method `faults` returns the kinds of faults that work on containers with
+// faults returns the kinds of faults that work on containers with
 // any program in them. Clock faults are not among them. Crashes and disk faults
 // need the field `data`, because capstan can only break disks that it has
 // created.

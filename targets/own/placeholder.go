@@ -16,7 +16,7 @@ var placeholder = regexp.MustCompile(`\{(\??)([a-z_-]+)(?:\|([a-z0-9]+))?\}`)
 // already running before the run, the value is a number that no other run has.
 const runNumber = "run"
 
-// The type `arguments` maps the names of placeholders to JSON values.
+// arguments maps the names of placeholders to JSON values.
 type arguments map[string]any
 
 // fill replaces the placeholders of a text. The function `write` gives a value its

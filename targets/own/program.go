@@ -234,7 +234,7 @@ func (s *programPool) startPrograms(node string, n int) error {
 	return nil
 }
 
-// The method `prepare` starts n programs for a node and waits until they are
+// prepare starts n programs for a node and waits until they are
 // ready.
 func (s *programPool) prepare(ctx context.Context, node string, n int) error {
 	s.mu.Lock()
@@ -282,7 +282,7 @@ func (t *tailBuffer) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// The method `text` returns a colon and the end of the output, or an empty text
+// text returns a colon and the end of the output, or an empty text
 // if there was no output.
 func (t *tailBuffer) text() string {
 	t.mu.Lock()

@@ -27,7 +27,7 @@ func transactional() []string {
 	return []string{"bank", "append", "wr", "long-fork", "monotonic", "predicate", "write-skew"}
 }
 
-// The method `claims` returns what the file promises at the levels of a run.
+// claims returns what the file promises at the levels of a run.
 func (s *system) claims(spec targets.Spec) targets.Claims {
 	all := s.firstClaim(spec.Levels, "")
 	for _, c := range s.claimed {

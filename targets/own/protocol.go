@@ -115,7 +115,7 @@ func optionalTLS(u *url.URL) (*tls.Config, error) {
 	return deploy.Form{Schemes: map[string]bool{u.Scheme: u.Scheme == "https" || u.Scheme == "grpcs"}}.TLS(u)
 }
 
-// The function `encrypt` begins TLS if the URL asks for it.
+// encrypt begins TLS if the URL asks for it.
 func encrypt(ctx context.Context, w net.Conn, u *url.URL, protocols ...string) (net.Conn, error) {
 	config, err := optionalTLS(u)
 	if err != nil {

@@ -23,20 +23,20 @@ type request struct {
 	method, path, body string
 	selector
 	answers bool
-	// The field `keyed` is true if the operation reads or writes one key, and
+	// keyed is true if the operation reads or writes one key, and
 	// the key may be missing.
 	keyed bool
 	// command lists the words of a command, or the headers for NATS. SQL statements
 	// are in the field `body`.
 	command []string
-	// The field `writes` is true if the request is known to change data, and `waits`
+	// writes is true if the request is known to change data, and `waits`
 	// if it only waits for the node to catch up.
 	writes, waits bool
 	// name tells the user which request has failed. If `ofProgram` is true, the client
 	// program performs the request, which then has this name.
 	name      string
 	ofProgram bool
-	// The field `operation` is false for requests that only prepare the system.
+	// operation is false for requests that only prepare the system.
 	operation bool
 	// If the field `changes` is true, an SQL statement that changes no row is
 	// an error. The fields `list` and `conditional` have the same meaning as in
@@ -193,15 +193,15 @@ func (q *request) message(args arguments) string { return args.fill(q.body, json
 type reply struct {
 	// value is nil if the answer has no value.
 	value json.RawMessage
-	// The field `unmet` is true if the operation had no effect, because its
+	// unmet is true if the operation had no effect, because its
 	// condition did not hold.
 	unmet bool
-	// The field `silent` is true if the answer does not say whether the
+	// silent is true if the answer does not say whether the
 	// condition held.
 	silent bool
 }
 
-// The type `operations` is a caller. It performs the operations of workloads
+// operations is a caller. It performs the operations of workloads
 // with the requests of the user's file.
 type operations struct {
 	requester

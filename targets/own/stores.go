@@ -23,7 +23,7 @@ var (
 	errRefused    = targets.NotApplied(errors.New("the system refused the operation"))
 )
 
-// The type `caller` performs the operations that a file describes. The
+// caller performs the operations that a file describes. The
 // parameters workload and verb name the operation. Errors have the same meaning
 // as in workloads.Client.
 type caller interface {

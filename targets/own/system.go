@@ -29,7 +29,7 @@ type system struct {
 	root     yamlnode.Field
 	variants []variant
 
-	// The field `image` is the name of the containers' image. If this image
+	// image is the name of the containers' image. If this image
 	// must be built first, the field `build` is the folder with its Dockerfile
 	// instead.
 	image, build        string
@@ -71,7 +71,7 @@ type system struct {
 	claimed       []claim
 	levels        []targets.Level
 
-	// The field `requests` contains the request for each operation, by workload
+	// requests contains the request for each operation, by workload
 	// and verb.
 	requests map[string]map[string]*request
 	answers  meanings

@@ -10,14 +10,14 @@ import (
 type verb struct {
 	// args are the placeholders that a request can use.
 	args []string
-	// The field `answers` describes what the operation returns. The text is
+	// answers describes what the operation returns. The text is
 	// empty if the operation returns nothing.
 	answers string
-	// The field `list` is true if the operation returns a list.
+	// list is true if the operation returns a list.
 	list bool
 	// conditional is true if the operation has a condition, which may not hold.
 	conditional bool
-	// The field `optional` is true if the workload also works without this
+	// optional is true if the workload also works without this
 	// operation.
 	optional bool
 }

@@ -18,7 +18,7 @@ const (
 	watchdog    = `Patroni documentation, "Watchdog support"`
 )
 
-// The function `claims` returns what the documentation promises.
+// claims returns what the documentation promises.
 func claims(spec targets.Spec) targets.Claims { return promises().Claims(spec) }
 
 func promises() promise.Table {

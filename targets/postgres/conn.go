@@ -61,7 +61,7 @@ func (s *system) Endpoints(node string) []string {
 	return []string{"postgres://postgres@" + addr + "/postgres"}
 }
 
-// The type Statements executes statements that a user has written, on any
+// Statements executes statements that a user has written, on any
 // server that speaks the protocol of PostgreSQL.
 type Statements = pgclient.Statements
 

@@ -23,7 +23,7 @@ func form() deploy.Form {
 	}
 }
 
-// The function `join` returns a system that somebody else runs. Each run has a
+// join returns a system that somebody else runs. Each run has a
 // schema of its own, and no other schema is in its search path.
 func join(spec targets.Spec) (targets.System, error) {
 	endpoints, err := form().Parse(spec.Endpoints)

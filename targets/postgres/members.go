@@ -13,7 +13,7 @@ import (
 	"github.com/capstan-dev/capstan/targets/deploy"
 )
 
-// The method `members` returns the membership changes that this deployment
+// members returns the membership changes that this deployment
 // supports. Only Patroni can remove the primary.
 func (s *system) members() *cluster.Members {
 	m := &cluster.Members{List: s.listMembers, Upgrade: s.Upgrade}
@@ -48,7 +48,7 @@ func (s *system) listMembers(ctx context.Context) ([]string, error) {
 	return names, nil
 }
 
-// The method `remove` stops a standby and removes its replication slot from the
+// remove stops a standby and removes its replication slot from the
 // primary.
 func (s *system) remove(ctx context.Context, node string) error {
 	primary := s.primary.Node()

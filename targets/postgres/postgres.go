@@ -58,7 +58,7 @@ func (Target) Topologies() []targets.Topology {
 	}
 }
 
-// The function `levels` returns the levels of one topology, and the levels of
+// levels returns the levels of one topology, and the levels of
 // transactions.
 func levels(own ...targets.Level) []targets.Level {
 	return append(append(own, pgclient.Isolation()), sqltables.Levels()...)

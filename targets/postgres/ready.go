@@ -31,7 +31,7 @@ func (s *system) Ready(ctx context.Context) error {
 	})
 }
 
-// The method `servers` returns the nodes with PostgreSQL that were not removed.
+// servers returns the nodes with PostgreSQL that were not removed.
 func (s *system) servers() []string {
 	members := s.Members()
 	return slices.DeleteFunc(slices.Clone(s.Cluster().ServingNodes()), func(n string) bool { return !slices.Contains(members, n) })
@@ -128,7 +128,7 @@ func (s *system) writeLogRecord(ctx context.Context, primary string) error {
 	return err
 }
 
-// The method `primaries` returns the nodes that believe that they are primary.
+// primaries returns the nodes that believe that they are primary.
 // Nodes that do not answer are left out.
 func (s *system) primaries(ctx context.Context) ([]string, error) {
 	return s.FindNodes(ctx, s.servers(), s.isPrimary)

@@ -129,7 +129,7 @@ func dataVolumes(image docker.ImageFacts) []string {
 	return []string{"/var/lib/postgresql/data"}
 }
 
-// The function `settings` returns the parameters of the servers. All nodes have
+// settings returns the parameters of the servers. All nodes have
 // the same parameters, so that each node can become the primary.
 func settings(spec targets.Spec, nodes []docker.NodeSpec) []string {
 	set := []string{

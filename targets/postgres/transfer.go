@@ -56,7 +56,7 @@ func (s *system) transfer(ctx context.Context, to string) error {
 // interval between two requests for the promotion.
 const promoteTimeout, promoteEvery = time.Minute, 300 * time.Millisecond
 
-// The method `promote` makes a standby the primary, and returns when the node
+// promote makes a standby the primary, and returns when the node
 // confirms its new role. The answer to the request itself proves nothing,
 // because the promotion may happen later, even after an error.
 func (s *system) promote(ctx context.Context, node string) error {
@@ -179,7 +179,7 @@ func (s *system) waitForWriters(ctx context.Context, node string) error {
 	})
 }
 
-// The constant `reconnects` is how long a standby may be without a connection
+// reconnects is how long a standby may be without a connection
 // before waitForData checks the network.
 const reconnects = 3 * time.Second
 

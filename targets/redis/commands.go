@@ -17,7 +17,7 @@ import (
 	"github.com/capstan-dev/capstan/targets/internal/singleconn"
 )
 
-// The type Commands executes commands that a user has written, on any server
+// Commands executes commands that a user has written, on any server
 // that speaks the protocol of Redis.
 type Commands struct {
 	conn redis.Conn
@@ -66,7 +66,7 @@ func firstCommands(u *url.URL) (all [][]string) {
 	return append(all, []string{"PING"})
 }
 
-// The method Do executes a command. Do returns the values of the answer,
+// Do executes a command. Do returns the values of the answer,
 // without nil values. The result `done` is false if the answer is nil or 0.
 func (c *Commands) Do(ctx context.Context, words []string) (values []string, done bool, err error) {
 	if c.Closed() {

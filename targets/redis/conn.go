@@ -25,9 +25,9 @@ import (
 type Conn struct {
 	s    *session
 	node string
-	// The field `primary` is true if answers from replicas are rejected.
+	// primary is true if answers from replicas are rejected.
 	primary bool
-	// The field `wait` is the number of replicas that each write waits for.
+	// wait is the number of replicas that each write waits for.
 	wait   int
 	fenced bool
 	held   map[int]int64 // the tokens of this process' locks
@@ -80,7 +80,7 @@ func storageKey(kind string, n int) string { return tag + kind + ":" + strconv.I
 // waitFor is how long a write waits for replicas.
 const waitFor = 500 * time.Millisecond
 
-// The method `write` executes one writing command, and waits for as many
+// write executes one writing command, and waits for as many
 // replicas as the level requires.
 func (c *Conn) write(ctx context.Context, w command) (any, error) {
 	answer, short, err := c.attemptWrite(ctx, w)

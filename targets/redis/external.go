@@ -20,7 +20,7 @@ func form() deploy.Form {
 	}
 }
 
-// The function `join` returns a system that somebody else runs. All keys of a
+// join returns a system that somebody else runs. All keys of a
 // run have a prefix of their own.
 func join(spec targets.Spec) (targets.System, error) {
 	endpoints, err := form().Parse(spec.Endpoints)

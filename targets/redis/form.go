@@ -26,7 +26,7 @@ type peer struct {
 	linked          bool
 }
 
-// The method `peers` returns the nodes that a node knows, including itself.
+// peers returns the nodes that a node knows, including itself.
 func (s *system) peers(ctx context.Context, node string) ([]peer, error) {
 	text, err := redis.String(s.askNode(ctx, node, command{"CLUSTER", "NODES"}))
 	if err != nil {

@@ -129,7 +129,7 @@ func (s *system) checkSentinelView(ctx context.Context, node, primary, replicas 
 	return nil
 }
 
-// The method `replicas` returns the replicas that a sentinel knows.
+// replicas returns the replicas that a sentinel knows.
 func (s *system) replicas(ctx context.Context, node string) ([]map[string]string, error) {
 	answer, err := redis.Values(s.askNode(ctx, node, command{"SENTINEL", "REPLICAS", monitorName}))
 	if err != nil {
@@ -146,7 +146,7 @@ func (s *system) replicas(ctx context.Context, node string) ([]map[string]string
 	return all, nil
 }
 
-// The method `primaries` asks all servers that clients use, and returns those
+// primaries asks all servers that clients use, and returns those
 // that believe that they are primary. Servers that do not answer are left out.
 func (s *system) primaries(ctx context.Context) ([]string, error) {
 	return s.FindNodes(ctx, s.Cluster().ServingNodes(), func(ctx context.Context, node string) bool {

@@ -112,7 +112,7 @@ func (s *session) ownKeys(args []any) []any {
 	return own
 }
 
-// The method `execute` sends one command and returns its reply.
+// execute sends one command and returns its reply.
 func (s *session) execute(ctx context.Context, c command) (any, error) {
 	replies, err := s.executeAll(ctx, c)
 	if err != nil {

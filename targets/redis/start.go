@@ -132,7 +132,7 @@ func sentinelName(i int) string { return "s" + strconv.Itoa(i+1) }
 // isSentinel returns true if a node is a sentinel and has no data.
 func (s *system) isSentinel(node string) bool { return s.Cluster().Roles[node] == "sentinel" }
 
-// The method `servers` returns the nodes with data, in order.
+// servers returns the nodes with data, in order.
 func (s *system) servers() (names []string) {
 	for _, n := range s.Members() {
 		if !s.isSentinel(n) {

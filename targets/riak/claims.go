@@ -5,10 +5,10 @@ import (
 	"github.com/capstan-dev/capstan/targets/internal/promise"
 )
 
-// The function `claims` returns what the documentation promises.
+// claims returns what the documentation promises.
 func claims(spec targets.Spec) targets.Claims { return promises().Claims(spec) }
 
-// The function `promises` returns the promises of buckets with and without
+// promises returns the promises of buckets with and without
 // consensus. Without consensus, no quorum makes reads fresh, because other nodes
 // replace the nodes that are down.
 func promises() promise.Table {

@@ -26,11 +26,11 @@ type Conn struct {
 	damaged *atomic.Bool
 }
 
-// The type Sets is a connection for consistency levels that keep all additions
+// Sets is a connection for consistency levels that keep all additions
 // to a set, even if two clients add elements at the same time.
 type Sets struct{ *Conn }
 
-// The type Counters is a connection for consistency levels that count all
+// Counters is a connection for consistency levels that count all
 // increments, even if two clients increment a counter at the same time.
 // Siblings are not enough to count all increments, because a client that merges
 // two siblings cannot know which increments both siblings contain.

@@ -32,7 +32,7 @@ type object struct {
 	context string
 }
 
-// The method `params` returns the quorums as parameters of a request.
+// params returns the quorums as parameters of a request.
 func (c *Conn) params(names ...string) string {
 	q := url.Values{}
 	for _, n := range names {
@@ -44,7 +44,7 @@ func (c *Conn) params(names ...string) string {
 func (c *Conn) reads() string  { return c.params(levelR, levelPR) }
 func (c *Conn) writes() string { return c.params(levelW, levelPW, levelDW) }
 
-// The method `fetch` reads an object with all its siblings. If the node answers
+// fetch reads an object with all its siblings. If the node answers
 // with an error, the read certainly had no effect.
 func (c *Conn) fetch(ctx context.Context, bucket, key string) (object, error) {
 	// Without siblings the answer has the value's own content type, which must
@@ -83,7 +83,7 @@ func checkAbsent(a *answer) error {
 	return targets.NotApplied(a.refusal())
 }
 
-// The function `siblings` returns the values of an answer with several parts,
+// siblings returns the values of an answer with several parts,
 // without tombstones.
 func siblings(a *answer) ([]string, error) {
 	_, params, err := mime.ParseMediaType(a.header.Get("Content-Type"))

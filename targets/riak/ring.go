@@ -12,7 +12,7 @@ import (
 // ring joins the nodes of a cluster to form one Riak ring. At first, each node
 // has a ring of its own.
 type ring struct {
-	// The field `nodes` lists all nodes. The other nodes join the first node.
+	// nodes lists all nodes. The other nodes join the first node.
 	nodes []string
 	// name returns a node's name in the ring.
 	name func(node string) string
@@ -25,7 +25,7 @@ type ring struct {
 
 // view is what one node knows about the ring.
 type view struct {
-	// The field `members` lists the nodes that are in the ring or have asked to
+	// members lists the nodes that are in the ring or have asked to
 	// join.
 	members []string
 	// owners is the number of members with partitions.

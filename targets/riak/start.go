@@ -40,10 +40,10 @@ func (Target) Images() []docker.Image { return []docker.Image{image()} }
 
 type system struct {
 	*deploy.Deployment
-	// The field `formed` is true if the ring is formed and its bucket types are
+	// formed is true if the ring is formed and its bucket types are
 	// created.
 	formed atomic.Bool
-	// The field `damaged` is true if a disk was damaged during the run, or if a
+	// damaged is true if a disk was damaged during the run, or if a
 	// node was killed, because its last record may then be incomplete.
 	damaged atomic.Bool
 }
@@ -141,7 +141,7 @@ func nodes(spec targets.Spec, image docker.ImageFacts) []docker.NodeSpec {
 	return nodes
 }
 
-// The function `settings` returns the environment variables for the entry
+// settings returns the environment variables for the entry
 // script.
 func settings(spec targets.Spec) []string {
 	strong := "off"

@@ -121,7 +121,7 @@ func (n *crdtNode) hasNews(m crdtState) bool {
 	return !n.set.covers(m.set)
 }
 
-// The method `merge` adds the state of a peer. The greater count of each slot
+// merge adds the state of a peer. The greater count of each slot
 // is kept, and all elements. Only planted bugs break this rule.
 func (n *crdtNode) merge(m crdtState) {
 	for i, v := range m.slots {

@@ -73,7 +73,7 @@ func bootLWW(bug string) world.Boot {
 	}
 }
 
-// The method `merge` stores a cell if it is newer than the stored cell.
+// merge stores a cell if it is newer than the stored cell.
 func (n *lwwNode) merge(r lwwRecord) bool {
 	old, ok := n.cells[r.key]
 	if ok && !r.cell.newer(old.cell) {

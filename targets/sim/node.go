@@ -60,7 +60,7 @@ func newPendingCalls(env *world.Env) *pendingCalls {
 	return &pendingCalls{env: env, open: map[uint64]*world.Call{}}
 }
 
-// The method `register` adds a call and returns its id.
+// register adds a call and returns its id.
 func (d *pendingCalls) register(c *world.Call) opID {
 	d.seq++
 	d.open[d.seq] = c

@@ -137,7 +137,7 @@ func bootReplica(cfg backupConfig) world.Boot {
 	}
 }
 
-// The method `recover` reads the log from the disk. In the topology async, all
+// recover reads the log from the disk. In the topology async, all
 // entries in the log are committed. In the topology sync, the primary decides
 // which entries are committed.
 func (n *replica) recover() {
@@ -224,7 +224,7 @@ func (n *replica) onForward(from int, m forward) {
 	n.serve(m.id, m.op)
 }
 
-// The method `serve` handles a request as the primary.
+// serve handles a request as the primary.
 func (n *replica) serve(id opID, o op) {
 	switch {
 	case !o.reads():
@@ -237,7 +237,7 @@ func (n *replica) serve(id opID, o op) {
 	}
 }
 
-// The method `finish` answers a request, directly or through the node that
+// finish answers a request, directly or through the node that
 // received it.
 func (n *replica) finish(id opID, res result) {
 	if n.calls.isOwn(id) {

@@ -122,7 +122,7 @@ func bootQuorum(cfg quorumConfig) world.Boot {
 	}
 }
 
-// The method `merge` stores a cell if it is newer than the stored cell.
+// merge stores a cell if it is newer than the stored cell.
 func (n *quorumNode) merge(key int, c cell) bool {
 	old, ok := n.cells[key]
 	if ok && !c.newer(old) {
@@ -159,7 +159,7 @@ func (n *quorumNode) Request(c *world.Call) {
 	}
 }
 
-// The method `begin` adds a request, and deletes old requests for which no
+// begin adds a request, and deletes old requests for which no
 // client waits any more.
 func (n *quorumNode) begin(c *world.Call, o op) (uint64, *quorumCall) {
 	n.seq++
@@ -185,7 +185,7 @@ func (n *quorumNode) quorum(level string) int {
 	return all/2 + 1
 }
 
-// The method `write` sends a new cell for the request's key to the replicas.
+// write sends a new cell for the request's key to the replicas.
 func (n *quorumNode) write(id uint64, q *quorumCall, v int) {
 	q.wrote, q.acks, q.need = true, 0, n.quorum(n.cfg.w)
 	at := n.env.Clock().UnixNano()
@@ -301,7 +301,7 @@ func (n *quorumNode) onReply(id uint64, r reply) {
 	}
 }
 
-// The method `finish` answers a read, or starts the write of a compare-and-set.
+// finish answers a read, or starts the write of a compare-and-set.
 func (n *quorumNode) finish(id uint64, q *quorumCall) {
 	switch {
 	case q.op.kind == opAll:

@@ -76,7 +76,7 @@ func bootRaft(cfg raftConfig) world.Boot {
 	}
 }
 
-// The method `recover` reads the disk, and starts the library with this data.
+// recover reads the disk, and starts the library with this data.
 func (n *raftNode) recover() {
 	var voters []uint64
 	for i := range n.env.Size() {
@@ -190,7 +190,7 @@ func (n *raftNode) Request(c *world.Call) {
 
 func (n *raftNode) leads() bool { return n.leader == n.env.ID() }
 
-// The method `write` proposes an operation. The library forwards the proposal
+// write proposes an operation. The library forwards the proposal
 // to the leader.
 func (n *raftNode) write(c *world.Call, o op) {
 	if n.cfg.bug == bugCASOnStale && o.kind == opCAS {
@@ -330,7 +330,7 @@ func (n *raftNode) followLeader(leader int, state raft.StateType) {
 	}
 }
 
-// The method `append` writes to the log. When the write is synced, append
+// append writes to the log. When the write is synced, append
 // delivers the messages that depend on it.
 func (n *raftNode) append(m *pb.Message) {
 	r := raftRecord{entries: m.GetEntries()}

@@ -113,7 +113,7 @@ func (s *intset) add(x int) {
 	s.words[x/64] |= 1 << (x % 64)
 }
 
-// The method `merge` adds all elements of t, and returns true if the set has
+// merge adds all elements of t, and returns true if the set has
 // changed.
 func (s *intset) merge(t intset) (changed bool) {
 	for len(s.words) < len(t.words) {
@@ -130,7 +130,7 @@ func (s *intset) merge(t intset) (changed bool) {
 	return changed
 }
 
-// The method `covers` returns true if s has all elements of t.
+// covers returns true if s has all elements of t.
 func (s intset) covers(t intset) bool {
 	for i, w := range t.words {
 		if w != 0 && (i >= len(s.words) || w&^s.words[i] != 0) {

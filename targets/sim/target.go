@@ -46,16 +46,16 @@ type topology struct {
 	min       int
 	levels    []targets.Level
 	conn      io.Closer
-	// The field `connect` limits a connection to the operations of the
+	// connect limits a connection to the operations of the
 	// topology.
 	connect func(*conn) io.Closer
 	boot    func(levels map[string]string) world.Boot
 	claim   func(levels map[string]string) string
-	// The field `except` lists the kinds of faults that end the claim.
+	// except lists the kinds of faults that end the claim.
 	except []string
 	// hasPrimary is true if the topology has a primary.
 	hasPrimary bool
-	// The field `transfers` is true if the primary can hand over its role.
+	// transfers is true if the primary can hand over its role.
 	transfers bool
 }
 
@@ -84,7 +84,7 @@ func (t topology) describe() targets.Topology {
 	}
 }
 
-// The method `faults` lists the kinds of faults that the simulated nodes can
+// faults lists the kinds of faults that the simulated nodes can
 // have.
 func (t topology) faults() []string {
 	all := []string{"partition", "isolate", "clients",
@@ -210,7 +210,7 @@ func (s *system) Close(context.Context) error {
 // is always faster.
 const roleTimeout = 200 * time.Millisecond
 
-// The method `roles` asks all nodes for their roles in parallel. The role of a
+// roles asks all nodes for their roles in parallel. The role of a
 // node that does not answer is nil.
 func (s *system) roles(ctx context.Context) ([]*role, error) {
 	for _, node := range s.nodes[len(s.asker):] {
@@ -236,7 +236,7 @@ func (s *system) roles(ctx context.Context) ([]*role, error) {
 	return all, ctx.Err()
 }
 
-// The method `primaries` returns the nodes that believe that they are primary.
+// primaries returns the nodes that believe that they are primary.
 func (s *system) primaries(ctx context.Context) ([]string, error) {
 	roles, err := s.roles(ctx)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/capstan-dev/capstan/targets"
 )
 
-// The function `topologies` lists all topologies, the default first.
+// topologies lists all topologies, the default first.
 func topologies() []topology {
 	return []topology{asyncTopology(), syncTopology(), raftTopology(), quorumTopology(), lwwTopology(), crdtTopology()}
 }

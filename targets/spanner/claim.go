@@ -7,10 +7,10 @@ import (
 	"github.com/capstan-dev/capstan/targets/internal/promise"
 )
 
-// The function `claims` returns what the documentation promises.
+// claims returns what the documentation promises.
 func claims(spec targets.Spec) targets.Claims { return promises().Claims(spec) }
 
-// The function `promises` returns the promises of Google's service and of its
+// promises returns the promises of Google's service and of its
 // emulator. Spanner's promise is external consistency. This means that
 // transactions are strictly serializable, and that single registers are
 // linearizable.

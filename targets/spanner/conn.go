@@ -101,7 +101,7 @@ func (c *Conn) readAll(ctx context.Context, table string) ([]int, error) {
 	return all, nil
 }
 
-// The method `write` runs a transaction that only writes, in one request.
+// write runs a transaction that only writes, in one request.
 func (c *Conn) write(ctx context.Context, ms ...*pb.Mutation) error {
 	t := transaction{c: c, writes: ms}
 	return t.commit(ctx)

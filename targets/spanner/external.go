@@ -19,7 +19,7 @@ import (
 const (
 	// cloud is the address of Google's own service.
 	cloud = "spanner.googleapis.com:443"
-	// The constant `form` shows how an endpoint looks.
+	// form shows how an endpoint looks.
 	form = "projects/P/instances/I or an emulator's host:port"
 	// scope is the permission that the account needs to create and use a
 	// database.

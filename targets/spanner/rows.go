@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 )
 
-// The function `columns` returns the columns that every table has.
+// columns returns the columns that every table has.
 func columns() []string { return []string{"k", "v"} }
 
 // row is one row of a query result, with the columns k and v. A key that is not

@@ -33,7 +33,7 @@ type service struct {
 	emulated bool
 	dialWire func(ctx context.Context, node string) (net.Conn, error)
 	options  []grpc.DialOption // options of the channel, with the certificates and the credentials
-	// The field `made` is true after the database was created. If the database
+	// made is true after the database was created. If the database
 	// is missing later, it was lost, and capstan does not create it again.
 	made atomic.Bool
 }
@@ -64,7 +64,7 @@ func readBound(levels map[string]string) (*pb.TransactionOptions_ReadOnly, error
 
 func (s *service) database() string { return s.instance + "/databases/" + s.name }
 
-// The method `connect` opens a connection and waits for the server's first
+// connect opens a connection and waits for the server's first
 // message.
 func (s *service) connect(ctx context.Context, node string) (*channel, error) {
 	conn, err := s.dialWire(ctx, node)
@@ -180,7 +180,7 @@ func (s *service) withChannel(ctx context.Context, node string, do func(context.
 //go:embed schema.sql
 var schema string
 
-// The function `statements` returns the statements of the schema.
+// statements returns the statements of the schema.
 func statements() (all []string) {
 	for s := range strings.SplitSeq(schema, ";") {
 		s = strings.TrimSpace(s)
@@ -191,7 +191,7 @@ func statements() (all []string) {
 	return all
 }
 
-// The function `tables` returns the names of the tables in the schema. Each
+// tables returns the names of the tables in the schema. Each
 // table has a key k and a value v.
 func tables() (all []string) {
 	for _, s := range statements() {

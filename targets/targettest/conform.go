@@ -28,10 +28,10 @@ const (
 	callLimit = 10 * time.Second
 	// opLimit is the time limit for calls whose answer is lost.
 	opLimit = 500 * time.Millisecond
-	// The constant `late` is how long a call may still run after the end of its
+	// late is how long a call may still run after the end of its
 	// context.
 	late = time.Second
-	// The constant `settle` is the time after which the effect of a call must
+	// settle is the time after which the effect of a call must
 	// be visible.
 	settle = 250 * time.Millisecond
 )

@@ -22,10 +22,10 @@ type ExternalTest struct {
 	Endpoint func(string) string
 	// Prepare, if set, changes the system before it is used, e.g. adds a user.
 	Prepare func(context.Context, targets.System) error
-	// The function Everything returns the names of all data in the system, for
+	// Everything returns the names of all data in the system, for
 	// example its tables.
 	Everything func(context.Context, targets.System) ([]string, error)
-	// The field Wrong contains endpoints that do not work, each with a part of
+	// Wrong contains endpoints that do not work, each with a part of
 	// the expected error. HOST stands for the address of a node that accepts
 	// writes, and OTHER for the address of another node.
 	Wrong map[string]string

@@ -141,7 +141,7 @@ func Ready(t T, s targets.System, limit time.Duration) {
 	Must(t, s.Ready(ctx))
 }
 
-// The function Open connects a process to a node until the test ends.
+// Open connects a process to a node until the test ends.
 func Open[C io.Closer](t T, s targets.System, node string, limit time.Duration) C {
 	t.Helper()
 	c, err := s.Open(Within(t, limit), node, 0)
@@ -150,14 +150,14 @@ func Open[C io.Closer](t T, s targets.System, node string, limit time.Duration) 
 	return c.(C)
 }
 
-// The function Within returns a context with a time limit for one call.
+// Within returns a context with a time limit for one call.
 func Within(t T, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// The function Must ends the test if there is an error.
+// Must ends the test if there is an error.
 func Must(t T, err error) {
 	t.Helper()
 	if err != nil {

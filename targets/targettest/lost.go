@@ -26,14 +26,14 @@ type probe struct {
 	name string
 	// prepare, if set, is called once before the first call.
 	prepare func(ctx context.Context, conn io.Closer) error
-	// The function `do` makes the call with the number x. Each call has a
+	// do makes the call with the number x. Each call has a
 	// different number.
 	do func(ctx context.Context, conn io.Closer, x int) error
 	// count returns how often the call with the number x was executed.
 	count func(ctx context.Context, conn io.Closer, x int) (int, error)
 }
 
-// The method `probes` returns the probes that a connection supports.
+// probes returns the probes that a connection supports.
 func (s *suite) probes(conn io.Closer) []probe {
 	var all []probe
 	if offersStore[register.Store](conn) {
@@ -368,7 +368,7 @@ func (s *suite) warmUp(t T, p probe, conn io.Closer) {
 	}
 }
 
-// The method `executions` returns how often a call was executed.
+// executions returns how often a call was executed.
 func (s *suite) executions(t T, watcher io.Closer, p probe, x int) int {
 	t.Helper()
 	var err error

@@ -105,7 +105,7 @@ func (ps *proxies) route(_, addr string) (string, error) {
 	return p.address(), nil
 }
 
-// The method `sessions` returns the open connections through all proxies.
+// sessions returns the open connections through all proxies.
 func (ps *proxies) sessions() map[*session]bool {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -323,7 +323,7 @@ func (s *session) nextAction() lossMode {
 	return ""
 }
 
-// The method `discards` returns true if the client must not notice anything that
+// discards returns true if the client must not notice anything that
 // the server does.
 func (s *session) discards() bool {
 	s.mu.Lock()

@@ -273,7 +273,7 @@ func (s *suite) testWatch(t T, ctx context.Context, w watch.Store) {
 	}
 }
 
-// The constant `lease` is a lease time that is longer than the test. The test
+// lease is a lease time that is longer than the test. The test
 // waits until a lease of leaseShort ends. Some systems do not support shorter
 // leases.
 const lease, leaseShort = time.Minute, 2 * time.Second

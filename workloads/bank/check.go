@@ -67,7 +67,7 @@ type balancesRead struct {
 	history.Pair
 	total *big.Int // a sum may exceed 64 bits
 	nils  []string // accounts without a balance
-	// The field `unknown` is an account that does not exist. The field `debtor`
+	// unknown is an account that does not exist. The field `debtor`
 	// is an account with a negative balance.
 	unknown, debtor string
 }

@@ -54,7 +54,7 @@ func firstReady(order []int, ask func(i int) (Step, Status)) (Step, Status) {
 	return best, status
 }
 
-// The type `turns` holds the order in which n sources are asked for an
+// turns holds the order in which n sources are asked for an
 // operation. The order changes each time, so that no source is ignored for
 // long.
 type turns struct{ order []int }

@@ -20,12 +20,12 @@ type Op struct {
 // View contains the information that a source gets when it is asked for the
 // next operation. The source must not keep or change the slices.
 type View struct {
-	// The field Now is the time since the start of the run.
+	// Now is the time since the start of the run.
 	Now time.Duration
-	// The field All lists the workers that the source may use, busy or not, in
+	// All lists the workers that the source may use, busy or not, in
 	// ascending order.
 	All []int
-	// The field Free lists the workers of All that have no call in flight. The
+	// Free lists the workers of All that have no call in flight. The
 	// worker that has been idle longest comes first.
 	Free []int
 	// Processes maps every worker of the run to its current process.
@@ -52,9 +52,9 @@ const (
 type Step struct {
 	Op
 	Worker int
-	// The field At is the time at which to ask again.
+	// At is the time at which to ask again.
 	At time.Duration
-	// The field Due is the time at which a Ready step should have started, if
+	// Due is the time at which a Ready step should have started, if
 	// the source has a rate. 0 means that the source has no rate.
 	Due time.Duration
 }

@@ -27,7 +27,7 @@ func (funcSource) Observe(int, history.Event) {}
 // Repeat returns an endless source of one operation.
 func Repeat(op Op) Source { return Func(func() Op { return op }) }
 
-// The function Once returns the source of a single operation.
+// Once returns the source of a single operation.
 func Once(op Op) Source { return Limit(1, Repeat(op)) }
 
 // AskWorkers lets each of the first n workers invoke all operations, one after

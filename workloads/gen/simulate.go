@@ -19,7 +19,7 @@ type Simulated struct {
 	// Answer, if set, replaces Outcome. Answer returns the outcome and the
 	// value of the completion.
 	Answer func(Op, int) (history.Kind, json.RawMessage)
-	// The field Until is the time at which the simulation ends, even if the
+	// Until is the time at which the simulation ends, even if the
 	// source has not ended.
 	Until time.Duration
 }

@@ -184,7 +184,7 @@ func decode(e *history.Event, to any) error {
 	return nil
 }
 
-// The type `finds` is a list of the anomalies of several locks.
+// finds is a list of the anomalies of several locks.
 type finds struct{ checker.Finds }
 
 // addToLock adds an anomaly of one lock.

@@ -31,7 +31,7 @@ const (
 	holdsPerPause, pausesApart = 20, 3
 )
 
-// The type `holders` generates the operations of the workers. Each worker
+// holders generates the operations of the workers. Each worker
 // acquires a lock, changes its list, and releases the lock. Then the worker
 // begins again with any lock. If one of its operations did not succeed, the
 // worker gives up its lock.
@@ -75,7 +75,7 @@ func (h *holders) freshLock() int {
 	return *h.keys - 1
 }
 
-// The method Next prefers the workers that hold a lock, because other workers
+// Next prefers the workers that hold a lock, because other workers
 // wait for these locks.
 func (h *holders) Next(v gen.View) (gen.Step, gen.Status) {
 	at, first := history.Forever, -1

@@ -53,7 +53,7 @@ type check struct {
 	order   []string // order of the groups
 }
 
-// The type `illegal` explains why the history is not suitable for this check.
+// illegal explains why the history is not suitable for this check.
 type illegal string
 
 // Check judges the history.

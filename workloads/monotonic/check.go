@@ -35,7 +35,7 @@ type monotonic struct{ model string }
 // Name returns "monotonic".
 func (monotonic) Name() string { return "monotonic" }
 
-// The type `figures` contains the data of the result if the check stops at lost
+// figures contains the data of the result if the check stops at lost
 // updates.
 type figures struct {
 	Model      string         `json:"model"`

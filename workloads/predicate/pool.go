@@ -49,7 +49,7 @@ type pool struct {
 	next   int      // number of the next group
 }
 
-// The type `group` contains groupKeys keys. The first one is number*groupKeys.
+// group contains groupKeys keys. The first one is number*groupKeys.
 type group struct {
 	number int
 	keys   []key

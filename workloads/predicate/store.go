@@ -25,7 +25,7 @@ type Mop struct {
 	Found map[int]int
 }
 
-// The method Writes returns true for a micro-operation that is not a read.
+// Writes returns true for a micro-operation that is not a read.
 func (m Mop) Writes() bool { return m.F != "r" && m.F != "rp" }
 
 // Test is a predicate on values.

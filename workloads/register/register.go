@@ -40,7 +40,7 @@ type workload struct {
 	opts  linear.Options
 	// keys is the number of keys that the source has used so far.
 	keys int
-	// The field `plain` is true if the system has no compare-and-set at its
+	// plain is true if the system has no compare-and-set at its
 	// consistency levels. The client finds this out during the run.
 	plain bool
 }

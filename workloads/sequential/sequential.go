@@ -54,7 +54,7 @@ func (w *workload) Final(workloads.Params) gen.Source {
 
 func scanOp(group int) gen.Op { return gen.Op{F: "scan", Value: gen.Keyed(group, nil)} }
 
-// The type `putters` lets each worker put the subkeys of its own group. Between
+// putters lets each worker put the subkeys of its own group. Between
 // two puts, workers scan the groups of other workers.
 type putters struct {
 	rng     *rand.Rand

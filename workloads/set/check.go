@@ -73,11 +73,11 @@ type moment = finalread.Moment
 func begunAt(x *call) moment { return moment{At: x.Start, Index: x.Invoke} }
 func endedAt(x *call) moment { return moment{At: x.End, Index: x.Complete} }
 
-// The type `element` holds what the check knows about one element.
+// element holds what the check knows about one element.
 type element struct {
 	text string
 	add  *call // the first acknowledged add, or else an add that may have happened, or else a failed add
-	// The field `begun` is the first invocation of an add that did not fail.
+	// begun is the first invocation of an add that did not fail.
 	begun   moment
 	known   moment
 	unknown bool // true until the element is known

@@ -16,7 +16,7 @@ const (
 	lastWrites, maxWatches = 20, 100
 )
 
-// The type `watchers` generates watches, and writes of 1, 2, 3, ... Each watch
+// watchers generates watches, and writes of 1, 2, 3, ... Each watch
 // continues where the last watch of the same worker ended.
 type watchers struct {
 	nodes   int

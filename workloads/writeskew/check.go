@@ -102,7 +102,7 @@ func keyOf(p *history.Pair) (string, error) {
 	return string(key), nil
 }
 
-// The function `overlaps` reports whether two calls were in flight at the same
+// overlaps reports whether two calls were in flight at the same
 // time. The call b must be the later one.
 func overlaps(a, b *history.Pair) bool {
 	return a.Invoke == nil || b.Invoke == nil || b.Invoke.Index < endIndex(a)

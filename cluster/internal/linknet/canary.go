@@ -35,7 +35,7 @@ const (
 	clientsTime = 2 * time.Second
 )
 
-// The type arrivals records which canaries have arrived.
+// arrivals records which canaries have arrived.
 type arrivals struct {
 	mu   sync.Mutex
 	seen map[canaryPath]links.Arrival
@@ -222,7 +222,7 @@ func (w *Network) canaryTargets(from string) []netip.Addr {
 	return addrs
 }
 
-// The method links returns all links between nodes, and the links from and to
+// links returns all links between nodes, and the links from and to
 // the clients if they can be measured.
 func (w *Network) links() []cluster.Link {
 	var nodes []string
@@ -239,7 +239,7 @@ func (w *Network) links() []cluster.Link {
 	return ls
 }
 
-// The method paths returns the paths over which canaries are sent.
+// paths returns the paths over which canaries are sent.
 func (w *Network) paths() []canaryPath {
 	var ps []canaryPath
 	for _, l := range w.links() {

@@ -272,7 +272,7 @@ func (w *Network) agentFacts(name string) links.Facts {
 	return links.Facts{}
 }
 
-// The method addresses returns the addresses of a node or of the harness. The
+// addresses returns the addresses of a node or of the harness. The
 // result is nil if there is no such node.
 func (w *Network) addresses(name string) []netip.Addr {
 	if name == cluster.Clients {

@@ -128,7 +128,7 @@ func (w *Network) putMember(m *Member) {
 	w.memberList.Store(&all)
 }
 
-// The method members returns the nodes that are not away, in their order.
+// members returns the nodes that are not away, in their order.
 func (w *Network) members() []*Member {
 	return slices.DeleteFunc(slices.Clone(w.allMembers()), func(m *Member) bool { return m.Agent == nil })
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/capstan-dev/capstan/targets"
 )
 
-// The type Statements executes statements that a user has written.
+// Statements executes statements that a user has written.
 type Statements struct{ *Session }
 
 var (
@@ -21,7 +21,7 @@ var (
 	conditional  = regexp.MustCompile(`(?i)\bIF\b`)
 )
 
-// The method Do executes a statement. As in cqlsh, "CONSISTENCY ONE;" and "SERIAL
+// Do executes a statement. As in cqlsh, "CONSISTENCY ONE;" and "SERIAL
 // CONSISTENCY LOCAL_SERIAL;" before it choose its levels. `column` is the first column
 // without nulls, with all items of lists and sets, or nil if the statement returns no
 // rows. `changed` is 1 or 0 for a lightweight transaction, and otherwise -1.

@@ -6,7 +6,7 @@ import (
 	"github.com/capstan-dev/capstan/targets"
 )
 
-// The variable `tables` contains the definition of each table that a workload
+// tables contains the definition of each table that a workload
 // uses.
 var tables = []string{
 	"kv (k BIGINT PRIMARY KEY, v BIGINT NOT NULL)",

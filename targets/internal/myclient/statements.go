@@ -14,7 +14,7 @@ import (
 	"github.com/capstan-dev/capstan/targets/internal/rollback"
 )
 
-// The type Statements executes statements that a user has written, on any
+// Statements executes statements that a user has written, on any
 // server that speaks the protocol of MySQL.
 type Statements struct{ s *Session }
 
@@ -32,7 +32,7 @@ func OpenStatements(ctx context.Context, conn net.Conn, u *url.URL) (*Statements
 	return &Statements{s}, nil
 }
 
-// The method Do executes a statement. `column` is the first column of the last
+// Do executes a statement. `column` is the first column of the last
 // rows, without NULL values, or nil if the statement returns no rows. `changed`
 // is the number of rows that the statement changed, or -1 if the server does
 // not report this number, for example for a procedure.

@@ -17,7 +17,7 @@ var (
 	_ predicate.Store = (*Conn)(nil)
 )
 
-// The function `statements` returns the SQL dialect of MariaDB and MySQL.
+// statements returns the SQL dialect of MariaDB and MySQL.
 func statements() sqltables.Dialect {
 	return sqltables.Dialect{
 		Half:     "SELECT balance FROM accounts WHERE MOD(id, 2) = $1 ORDER BY id",

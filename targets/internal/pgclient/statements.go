@@ -16,7 +16,7 @@ import (
 	"github.com/capstan-dev/capstan/targets/internal/rollback"
 )
 
-// The type Statements executes statements that a user has written, on any
+// Statements executes statements that a user has written, on any
 // server that speaks the protocol of PostgreSQL.
 type Statements struct{ s *Session }
 
@@ -62,7 +62,7 @@ func OpenStatements(ctx context.Context, conn net.Conn, u *url.URL) (*Statements
 	return &Statements{s}, nil
 }
 
-// The method Do executes a statement, or several as one transaction. `column`
+// Do executes a statement, or several as one transaction. `column`
 // is the first column of the last rows, without NULL values, or nil if no
 // statement returns rows. `changed` is the number of rows that the statements
 // changed, or -1 if the server does not report this number, for example for a

@@ -64,7 +64,7 @@ func (c *Conn) transact(ctx context.Context, do func() (commit bool, err error))
 	return nil
 }
 
-// The method `begin` starts a transaction, and checks the role of the node in
+// begin starts a transaction, and checks the role of the node in
 // the same round trip.
 func (c *Conn) begin(ctx context.Context) error {
 	results, err := c.s.Script(ctx, "BEGIN; "+askRole)

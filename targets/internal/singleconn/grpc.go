@@ -43,7 +43,7 @@ func NewChannel(ctx context.Context, conn net.Conn, options ...grpc.DialOption) 
 	return c, nil
 }
 
-// The method `connect` waits for the server's first message, because the
+// connect waits for the server's first message, because the
 // container engine accepts connections to a published port even if the server
 // is dead.
 func (c *Channel) connect(ctx context.Context) error {

@@ -31,7 +31,7 @@ func NewHTTP(conn net.Conn) *HTTP {
 	return h
 }
 
-// The method `listen` waits for the next answer. It runs even while no request
+// listen waits for the next answer. It runs even while no request
 // is open, in order to notice when the server closes the connection.
 func (h *HTTP) listen() {
 	_, err := h.in.Peek(1)
@@ -41,7 +41,7 @@ func (h *HTTP) listen() {
 // Addr returns the server's address.
 func (h *HTTP) Addr() string { return h.wire.RemoteAddr().String() }
 
-// The method Do sends one request and reads the whole answer, until the
+// Do sends one request and reads the whole answer, until the
 // request's context ends. After any error the connection is closed, because its
 // state is unknown. The error wraps history.ErrNotApplied if nothing was sent.
 func (h *HTTP) Do(req *http.Request) (resp *http.Response, err error) {
@@ -61,7 +61,7 @@ func (h *HTTP) Do(req *http.Request) (resp *http.Response, err error) {
 	return resp, nil
 }
 
-// The method `exchange` sends a request and reads the whole answer.
+// exchange sends a request and reads the whole answer.
 func (h *HTTP) exchange(req *http.Request) (*http.Response, error) {
 	if err := req.Write(h.wire); err != nil {
 		return nil, fmt.Errorf("send request: %w", err)

@@ -36,13 +36,13 @@ func (w *Wire) TakeConn(context.Context, string, string) (net.Conn, error) {
 	return w, nil
 }
 
-// The method Until makes a call of the library, and closes the connection when
+// Until makes a call of the library, and closes the connection when
 // the context ends. See the function Until.
 func (w *Wire) Until(ctx context.Context, call func(context.Context) error) error {
 	return Until(ctx, w.closeNow, call)
 }
 
-// The function Until makes a call of a library. When the context ends, Until
+// Until makes a call of a library. When the context ends, Until
 // closes the connection by the function `cut`. The library gets a context that
 // never ends, so it cannot send a deadline or a cancellation to the server. If
 // the context has already ended, Until makes no call, but still closes the

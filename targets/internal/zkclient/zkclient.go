@@ -87,7 +87,7 @@ func Open(ctx context.Context, conn net.Conn, dial func(context.Context) (net.Co
 	return c, nil
 }
 
-// The method Do executes a command that Check accepts, and returns the fields of its answer.
+// Do executes a command that Check accepts, and returns the fields of its answer.
 func (c *Conn) Do(ctx context.Context, words []string) (answer map[string]any, err error) {
 	if c.Closed() {
 		return nil, targets.ErrClosed

@@ -20,13 +20,13 @@ const (
 	Remove
 )
 
-// The type In is the input of an operation on element V.
+// In is the input of an operation on element V.
 type In struct {
 	Verb Verb
 	V    int32
 }
 
-// The type Out is the answer to an operation. OK is true if the element was in
+// Out is the answer to an operation. OK is true if the element was in
 // the set before the operation, so the first add of an element returns false.
 // If Known is false, the answer is unknown and OK has no meaning.
 type Out struct{ OK, Known bool }

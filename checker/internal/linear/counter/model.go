@@ -17,7 +17,7 @@ const (
 	Add
 )
 
-// The type In is the input of an operation.
+// In is the input of an operation.
 type In struct {
 	Verb  Verb
 	Delta int64 // what an add adds; may be negative

@@ -26,14 +26,14 @@ const (
 	Append
 )
 
-// The type In is the input of an operation. Piece is the string to put or
+// In is the input of an operation. Piece is the string to put or
 // append. A get has no Piece.
 type In struct {
 	Verb  Verb
 	Piece string
 }
 
-// The type Out is the answer to a get: the string that the key held.
+// Out is the answer to a get: the string that the key held.
 type Out struct{ Value string }
 
 // Op is one operation on one key.

@@ -16,7 +16,7 @@ type op = spec.Op[In, Out]
 // a hold together.
 type holding struct {
 	first, last int32 // first: the first acquire, or none if the hold is ignored; last: the last release, or none
-	// The field `from` is the time when the first operation of the hold
+	// from is the time when the first operation of the hold
 	// returned. `until` is the time when the last operation of the hold was
 	// called, or Never if the lock was not released. If from < until, the owner
 	// had the lock during this whole time. If from >= until, the hold may take

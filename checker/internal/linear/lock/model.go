@@ -22,7 +22,7 @@ const (
 	Release
 )
 
-// The type In is the input of an operation. Owner is the number of the process.
+// In is the input of an operation. Owner is the number of the process.
 // If one client uses several processes, Owner can be the number of the client
 // instead.
 type In struct {

@@ -21,7 +21,7 @@ const (
 	Take
 )
 
-// The type In is the input of an operation on a box.
+// In is the input of an operation on a box.
 type In struct {
 	Verb  Verb
 	Value int32 // what a put adds

@@ -9,14 +9,14 @@ import (
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
 )
 
-// The type In is the input of an operation: a dequeue if Deq is true, and
+// In is the input of an operation: a dequeue if Deq is true, and
 // otherwise an enqueue of V.
 type In struct {
 	Deq bool
 	V   int32
 }
 
-// The type Out is the answer to a dequeue: V, or Empty if the queue was empty.
+// Out is the answer to a dequeue: V, or Empty if the queue was empty.
 // Out is zero for an enqueue.
 type Out struct {
 	V     int32

@@ -23,14 +23,14 @@ const (
 // that it found.
 const Opaque = -1
 
-// The type In is the input of an operation: a read, a write of A, or a cas from
+// In is the input of an operation: a read, a write of A, or a cas from
 // A to B. Values are numbers from 0.
 type In struct {
 	Verb Verb
 	A, B int32
 }
 
-// The type Out is the answer to an operation. V is the value that a read or a
+// Out is the answer to an operation. V is the value that a read or a
 // failed cas found, or Opaque. OK is true if a cas succeeded.
 type Out struct {
 	V  int32

@@ -132,7 +132,7 @@ type Conflict struct {
 	// not the value that they found. Ops contains these operations too. For
 	// example, a compare-and-set in Blind counts as a write of its new value.
 	Blind []int32
-	// The field At is the time when the last operation that the conflict needs
+	// At is the time when the last operation that the conflict needs
 	// has returned. From this time on, the conflict exists.
 	At int64
 	// Explanation is a text that explains the conflict. The text has

@@ -104,7 +104,7 @@ func New(l *txnlog.Log) *History {
 	return h
 }
 
-// The type `members` gives each element of each set a number. The oracle treats
+// members gives each element of each set a number. The oracle treats
 // each element as a register. The value of this register says whether the
 // element is in the set.
 type members map[keyed]int32

@@ -16,7 +16,7 @@ type clue struct {
 	version *version
 }
 
-// The type `clues` stores the clues for each predicate, see clue. With these
+// clues stores the clues for each predicate, see clue. With these
 // clues, the check of a predicate read need not look at all keys.
 type clues struct {
 	*Universe

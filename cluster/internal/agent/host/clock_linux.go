@@ -46,7 +46,7 @@ func (r rule) apply(t int64) int64 {
 	return t + r.offset + int64(high<<32|low>>32)
 }
 
-// The type clocks shifts the clocks of containers.
+// clocks shifts the clocks of containers.
 type clocks struct {
 	library func() (*library, error)
 

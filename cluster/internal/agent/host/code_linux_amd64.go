@@ -1,6 +1,6 @@
 package host
 
-// The variable functions lists the functions of the vDSO that capstan replaces.
+// functions lists the functions of the vDSO that capstan replaces.
 // `at` is the position of the replacement in the injected block.
 var functions = []struct {
 	name string
@@ -11,7 +11,7 @@ var functions = []struct {
 	{"__vdso_time", 0x100},
 }
 
-// The variable code contains the replacements of the functions as machine code.
+// code contains the replacements of the functions as machine code.
 // This code works at any address. In the injected block, the code begins at the
 // position atCode.
 var code = []byte{

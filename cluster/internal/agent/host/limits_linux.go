@@ -21,7 +21,7 @@ import (
 type limiter struct {
 	groups        string // where the host's control groups are
 	originalsFile string // a file with a copy of old, for the next agent in this container
-	// The function lines returns the text in which the kernel lists the control
+	// lines returns the text in which the kernel lists the control
 	// groups of a container's processes. The text is empty if the container has
 	// no processes.
 	lines func(container string) (string, error)

@@ -104,7 +104,7 @@ func (e *engine) setLanes(in, out []Rule) error {
 	return errors.Join(err, e.wakeThread())
 }
 
-// The method peers returns the lanes of one direction, by the names of their
+// peers returns the lanes of one direction, by the names of their
 // peers.
 func (e *engine) peers(dir int) map[string]*lane {
 	m := map[string]*lane{}

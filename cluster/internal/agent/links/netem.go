@@ -18,7 +18,7 @@ import (
 // does not affect packets that wait in other classes.
 type netem struct {
 	devices []string
-	// The field classes maps the name of each peer to the class for its
+	// classes maps the name of each peer to the class for its
 	// traffic. A class is never reused for another peer. The map is nil if
 	// there is no root qdisc.
 	classes map[string]class

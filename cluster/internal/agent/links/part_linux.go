@@ -67,7 +67,7 @@ func (p *part) hello(_ context.Context, h Hello) (Facts, error) {
 	return f, nil
 }
 
-// The function devices returns the network interfaces of the node except the
+// devices returns the network interfaces of the node except the
 // loopback.
 func devices() (names []string, err error) {
 	ifs, err := net.Interfaces()
@@ -107,7 +107,7 @@ func (p *part) setUp(h Hello) (f Facts, err error) {
 	return f, nil
 }
 
-// The function addresses returns all addresses of this node, including
+// addresses returns all addresses of this node, including
 // link-local ones.
 func addresses() ([]netip.Addr, error) {
 	ifs, err := net.Interfaces()

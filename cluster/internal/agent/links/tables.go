@@ -56,7 +56,7 @@ func families() []family {
 
 func (f family) matches(a netip.Addr) bool { return a.Is4() != f.v6 }
 
-// The method chains returns the rules that create the chains of the filter
+// chains returns the rules that create the chains of the filter
 // table. TCP resets pass, because they notify the other end of a rejected
 // connection.
 func (f family) chains() string {
@@ -81,7 +81,7 @@ func (f family) chains() string {
 	return "*filter\n" + b.String() + "COMMIT\n"
 }
 
-// The method queues returns the rules that create the chains of the mangle
+// queues returns the rules that create the chains of the mangle
 // table. Packets pass if no program reads the queues.
 func (f family) queues() string {
 	return fmt.Sprintf("*mangle\n:%s - [0:0]\n:%s - [0:0]\n:%s - [0:0]\n:%s - [0:0]\n", chainIn, chainOut, chainQueueIn, chainQueueOut) +
@@ -123,7 +123,7 @@ type line struct {
 	target       string
 }
 
-// The function lines returns the rules of iptables for a state of the links.
+// lines returns the rules of iptables for a state of the links.
 // Packets are dropped at the receiver, as on a real network, because a sender
 // that drops packets reports an error to its own applications. Rejected packets
 // are rejected at the sender, so that its applications get the error at once.
@@ -202,7 +202,7 @@ const (
 	byNetem
 )
 
-// The type mechanisms says which mechanisms the kernel supports.
+// mechanisms says which mechanisms the kernel supports.
 type mechanisms struct{ loss, queue, netem bool }
 
 // chooseMechanism returns the mechanism for a rule. A link that only loses

@@ -45,7 +45,7 @@ func Infer(l *txnlog.Log) (*infer.Inference, error) {
 	return &x.out, nil
 }
 
-// The type `add` is an element with the transaction and the micro-operation
+// add is an element with the transaction and the micro-operation
 // that added it. If nobody added the element, txn and mop are None.
 type add struct {
 	key      int32
@@ -53,7 +53,7 @@ type add struct {
 	txn, mop int32
 }
 
-// The type `sets` holds all elements, and what the reads say about them.
+// sets holds all elements, and what the reads say about them.
 type sets struct {
 	log     *txnlog.Log
 	numbers *infer.ValueIndex
