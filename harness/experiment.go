@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -17,10 +16,12 @@ import (
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/checker/early"
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/harness/internal/record"
+	"github.com/capstan-dev/capstan/harness/internal/remote"
+	"github.com/capstan-dev/capstan/harness/internal/stall"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/output"
-	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 	"github.com/capstan-dev/capstan/targets"
@@ -61,21 +62,6 @@ type Options struct {
 	Progress Progress
 }
 
-// Progress receives messages and events during a run. The methods of Progress
-// may be called from any goroutine.
-type Progress interface {
-	// Phase is called when a new phase begins. Step is called when a part of a
-	// phase begins, like the build of an image or a check. Warn is called when
-	// something failed that does not affect the verdict.
-	Phase(text string)
-	Step(text string)
-	Warn(text string)
-	// Found is called with the first violation, as soon as it is known.
-	Found(text string)
-	// Event is called with each event of the history.
-	Event(history.Event)
-}
-
 // Cause tells what kind of problem made a run fail.
 type Cause uint8
 
@@ -104,9 +90,6 @@ func withCause(c Cause, err error) error {
 	}
 	return &Error{c, err}
 }
-
-// closeTimeout limits the time for removing a cluster.
-const closeTimeout = 2 * time.Minute
 
 // Run starts the cluster, runs the workload and the faults, heals the cluster,
 // judges the history, and writes the reports into the run directory.
@@ -157,51 +140,6 @@ type running struct {
 	reported bool
 	// release ends the guard of the run's data, see Options.Guard.
 	release func()
-}
-
-func (r *running) phase(format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	r.log.Info(text)
-	if r.Progress != nil {
-		r.Progress.Phase(text)
-	}
-}
-
-func (r *running) warn(format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	r.log.Warn(text)
-	if r.Progress != nil {
-		r.Progress.Warn(text)
-	}
-}
-
-func (r *running) step(text string) {
-	if r.Progress != nil {
-		r.Progress.Step(text)
-	}
-}
-
-func (r *running) event(e history.Event) {
-	if e.Process == history.Nemesis && e.Kind != history.Invoke {
-		r.log.Info("fault", "f", e.F, "detail", string(e.Value), "error", e.Err)
-	}
-	if r.Progress != nil {
-		r.Progress.Event(e)
-	}
-}
-
-// reportViolation reports the first violation of a run to the user.
-// reportViolation returns true if the run must end.
-func (r *running) reportViolation(c checker.Result) bool {
-	if !r.reported {
-		r.reported = true
-		text := early.Describe(c)
-		r.log.Info("first violation", "check", c.Name, "anomaly", text, "witness", c.Anomalies[0].Text)
-		if r.Progress != nil {
-			r.Progress.Found(text)
-		}
-	}
-	return r.StopAtFirst || r.StopAt != nil && r.StopAt(c)
 }
 
 // earlyJudge returns a judge that checks the history while it grows. earlyJudge
@@ -302,10 +240,14 @@ func (r *running) recordRun() (err error) {
 		r.step("preparing the workload")
 		err = Prepare(boot, sys, r.Workload)
 	}
-	var pods *podClients
+	var pods *remote.Clients
 	if err == nil {
 		pods, err = r.placeClients(boot, sys)
-		defer pods.close()
+	}
+	var clients record.Remote
+	if pods != nil {
+		defer pods.Close()
+		clients = pods
 	}
 	if err != nil {
 		return r.bootError(err)
@@ -333,31 +275,31 @@ func (r *running) recordRun() (err error) {
 	}
 	recordLoad := func(*plan.Info) {}
 	if pods != nil {
-		recordLoad = watchMachineLoad(cl.EchoTime, pods.readSchedstat)
+		recordLoad = stall.Measure(cl.EchoTime, pods.Schedstat)
 	} else if !info.Virtual {
-		recordLoad = watchMachineLoad(cl.EchoTime, ownSchedstat)
+		recordLoad = stall.Measure(cl.EchoTime, stall.OwnSchedstat)
 	}
-	out := Record(r.ctx, r.Stop, Config{
+	out := record.Run(r.ctx, r.Stop, record.Config{
 		Plan: r.Plan, System: sys, Workload: r.Workload, Schedule: r.Schedule,
 		Journal: maskingJournal{journal, r.Plan.Endpoint}, Watch: r.event, Phase: func(s string) { r.phase("%s", s) },
 		Judge: judge, Found: r.reportViolation,
 		Short:      r.VerdictOnly && !info.Virtual, // the caller makes another run instead
 		FinalReads: r.claimedModel() == plan.Durable,
 		Boot:       info.Boot,
-		removed:    !r.KeepCluster && !r.Topology.External && r.Reuse == nil && borrowed(sys) == "",
-		pods:       pods,
+		Removed:    !r.KeepCluster && !r.Topology.External && r.Reuse == nil && borrowed(sys) == "",
+		Remote:     clients,
 	})
 	recordLoad(&info)
-	recordValidPromise(&info, r.Experiment, sys, out.unplanned)
+	recordValidPromise(&info, r.Experiment, sys, out.Unplanned)
 	asBefore = len(out.Problems) == 0 && leavesNoTraces(r.Experiment) && withdrawalReason(sys) == ""
 	if r.MeasureMemory {
 		info.Memory = measureMemory(r.ctx, cl)
 	}
 	if err := journal.Close(); err != nil {
-		out.problem("%v", err)
+		out.AddProblem("%v", err)
 	}
 	info.Duration, info.Load, info.Interrupted, info.Stopped, info.Limit, info.Problems = out.Duration, out.Load, out.Interrupted, out.Stopped, out.Limit, out.Problems
-	info.Cut = out.cut
+	info.Cut = out.Cut
 	info.Mask(r.Plan.Endpoint)
 	return withCause(BadData, r.dir.WriteInfo(info))
 }
@@ -382,172 +324,6 @@ func measureMemory(ctx context.Context, c *cluster.Cluster) map[string]int64 {
 	}
 	wg.Wait()
 	return memory
-}
-
-// RecordPromise records what the system's documentation promises for this workload, and for the
-// release that info.Versions names. A promise does not count if the faults go beyond its
-// conditions, for example by a forced failover.
-func (s Experiment) RecordPromise(info *plan.Info) { s.recordPromise(info, nil) }
-
-// recordPromise is like RecordPromise. What happened without capstan's doing
-// ends a promise like the same fault of the plan.
-func (s Experiment) recordPromise(info *plan.Info, unplanned []history.FaultDetail) {
-	spec := s.Spec("", nil)
-	spec.Versions = info.Versions
-	c := s.Topology.ClaimsOf(spec).Of(s.Workload)
-	var faults []string
-	for _, step := range s.Schedule {
-		faults = append(faults, step.Fault.Name())
-	}
-	for _, d := range unplanned {
-		kind := history.FaultDetail{Fault: strings.TrimPrefix(d.Fault, history.Unplanned+" ")}.Kind()
-		planned := slices.ContainsFunc(s.Schedule, func(step nemesis.Step) bool {
-			return history.FaultDetail{Fault: step.Fault.Name()}.Kind() == kind
-		})
-		if c.Model != "" && c.Stated && len(d.Nodes) > 0 && !planned {
-			info.ClaimSource, info.ClaimWithdrawn = c.Source, fmt.Sprintf("You promise %q, but the plan has no fault %s, and %s.", c.Model, kind, d.Proof)
-			return
-		}
-		faults = append(faults, d.Fault)
-	}
-	c, info.ClaimWithdrawn = c.Under(faults)
-	info.Claim, info.ClaimSource, info.ClaimCondition = c.Model, c.Source, c.Condition
-	info.Stronger = s.strongerSetup(c.Model, info.Versions, faults)
-}
-
-// recordValidPromise records the promise, unless the system itself reports that the promise no
-// longer counts.
-func recordValidPromise(info *plan.Info, s Experiment, sys targets.System, unplanned []history.FaultDetail) {
-	s.recordPromise(info, unplanned)
-	if s.Topology.Claims == nil {
-		info.Claim = formerClaim(sys, s.Workload)
-	}
-	if why := withdrawalReason(sys); info.Claim != "" && why != "" {
-		info.Claim, info.ClaimCondition, info.ClaimWithdrawn = "", "", why
-	}
-}
-
-// borrowed returns which containers were running before the run, or an empty text.
-func borrowed(sys targets.System) string {
-	if b, ok := sys.(targets.Borrowed); ok {
-		return b.Borrowed()
-	}
-	return ""
-}
-
-// withdrawalReason returns the reason why the system's promises no longer
-// count. withdrawalReason returns an empty text if the promises still count.
-func withdrawalReason(sys targets.System) string {
-	if w, ok := sys.(targets.Withdrawal); ok {
-		return w.Withdrawn()
-	}
-	return ""
-}
-
-// preflight waits until the system is ready. Then preflight checks that every
-// fault can be injected, and that test packets arrive on every link.
-func preflight(ctx context.Context, s Experiment, sys targets.System) error {
-	if err := sys.Ready(ctx); err != nil {
-		return fmt.Errorf("%s is not ready: %w", s.Plan.Target, err)
-	}
-	cl := sys.Cluster()
-	for _, step := range s.Schedule {
-		if err := step.Fault.Applicable(cl); err != nil {
-			return withCause(BadPlan, fmt.Errorf("fault %s is not applicable to %s: %w", step.Fault.Name(), s.Plan.Target, err))
-		}
-		if step.On.Event == plan.LeaderChange && cl.Primaries == nil {
-			return withCause(BadPlan, fmt.Errorf("fault %s waits for %s, and %s does not say which node is primary", step.Fault.Name(), step.On, s.Plan.Target))
-		}
-	}
-	if cl.Prepare != nil && slices.ContainsFunc(s.Schedule, needsPreparing) {
-		_ = cl.Prepare(ctx) // the fault tries again, and reports the error as its own
-	}
-	if cl.Net == nil {
-		return nil
-	}
-	reach, err := cl.Net.Probe(ctx)
-	if err != nil {
-		return fmt.Errorf("probe the network before the run: %w", err)
-	}
-	for _, l := range cluster.Links(cl.Nodes) {
-		if arrived, measured := reach[l]; measured && !arrived {
-			return fmt.Errorf("network is not whole before the run: no canary came from %s to %s", l.From, l.To)
-		}
-	}
-	return nil
-}
-
-func needsPreparing(step nemesis.Step) bool {
-	return slices.ContainsFunc(append(targets.ClockFaults(), "suspend", "cpu", "memory"), func(kind string) bool { return strings.Contains(step.Fault.Name(), kind) })
-}
-
-// bootError adds the cause to an error that occurred while the cluster started.
-func (r *running) bootError(err error) error {
-	var known *Error
-	switch {
-	case r.Stop.Err() != nil:
-		r.log.Info("the start was interrupted", "error", err)
-		return withCause(Interrupted, errors.New("interrupted while the cluster was starting"))
-	case errors.As(err, &known):
-		return err
-	case errors.Is(err, output.ErrForeign):
-		return withCause(BadData, err)
-	}
-	return withCause(Environment, err)
-}
-
-// startCluster returns the cluster of an earlier run if this run can use it.
-// Otherwise startCluster starts a new cluster.
-func (r *running) startCluster(ctx context.Context) (sys targets.System, isNew bool, err error) {
-	sys, err = r.Reuse.takeCluster(ctx, r.Experiment)
-	if err != nil {
-		return nil, false, err
-	}
-	if sys != nil {
-		r.phase("using the cluster of an earlier run, without its data")
-		return sys, false, nil
-	}
-	spec := r.Spec(filepath.Base(string(r.dir)), ForwardSteps(r.log, r.step))
-	spec.Keep = r.KeepCluster
-	if spec.OnKubernetes {
-		r.place = targets.PlaceName()
-		spec.Place = r.place
-	}
-	if r.Topology.External && r.Guard != nil {
-		spec.Place = targets.PlaceName()
-		release, err := r.Guard(r.Target, spec)
-		if err != nil {
-			return nil, false, err
-		}
-		r.release = release
-	}
-	sys, err = r.Target.Start(ctx, spec)
-	return sys, true, err
-}
-
-// takeDown collects the logs and removes the cluster. If the next run can use the cluster, takeDown
-// keeps it. takeDown also works after a signal.
-func (r *running) takeDown(sys targets.System, asBefore bool) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), closeTimeout)
-	defer cancel()
-	if err := sys.Logs(ctx, r.dir.Nodes()); err != nil {
-		r.warn("collect node logs: %v", err)
-	}
-	if r.Topology.External { // only the data of the run is removed
-		return withCause(Environment, sys.Close(ctx))
-	}
-	if asBefore && r.Reuse.hasCluster() {
-		return nil
-	}
-	r.Reuse.forgetCluster()
-	if what := borrowed(sys); what != "" {
-		r.phase("leaving %s running", what)
-	} else if r.KeepCluster {
-		r.phase("leaving the cluster running (--keep); remove it with `capstan clean`")
-	} else {
-		r.phase("taking the cluster down")
-	}
-	return closeSystem(ctx, sys)
 }
 
 // judgeRun checks the history and writes all reports. If the check worked but a
@@ -590,11 +366,4 @@ func (m maskingWriter) Write(b []byte) (int, error) {
 		return 0, err
 	}
 	return len(b), nil
-}
-
-// claimedModel returns the consistency model that the system claims, or "".
-func (r *running) claimedModel() string {
-	info := plan.Info{Versions: r.versions}
-	r.RecordPromise(&info)
-	return info.Claim
 }

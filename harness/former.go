@@ -2,6 +2,7 @@ package harness
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"strings"
 
@@ -69,3 +70,8 @@ func (c Catalog) renewPromise(d plan.Dir, p plan.Plan, info *plan.Info) {
 	// If the directory is read-only, the promise is renewed each time.
 	_ = d.WriteInfo(now)
 }
+
+// Run is the former name of Record.
+//
+// Deprecated: Use Record.
+func Run(ctx, stop context.Context, c Config) Outcome { return Record(ctx, stop, c) }

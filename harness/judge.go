@@ -22,13 +22,11 @@ import (
 	"github.com/capstan-dev/capstan/checker/recovery"
 	"github.com/capstan-dev/capstan/checker/staleness"
 	"github.com/capstan-dev/capstan/checker/strength"
+	"github.com/capstan-dev/capstan/harness/internal/record"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 )
-
-// minOK is the smallest number of ok operations for the verdict valid.
-const minOK = 100
 
 // Limits limit the time and the memory of each check. If a limit is 0, the
 // limit of the plan is used.
@@ -113,7 +111,7 @@ func (c Catalog) Judge(ctx context.Context, dir string, o Limits) (reports.Run, 
 	}
 	checks = append(checks,
 		faults.New(faults.Options{Expect: len(r.Plan.Faults) > 0}),
-		strength.New(strength.Options{MinOK: minOK, FinalReads: len(r.Plan.Faults) > 0}))
+		strength.New(strength.Options{MinOK: record.MinOK, FinalReads: len(r.Plan.Faults) > 0}))
 	if len(notes) > 0 {
 		ended.Verdict, ended.Reason = checker.Unknown, strings.Join(notes, "; ")
 	}

@@ -1,10 +1,18 @@
 package harness
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"slices"
+	"strings"
 
+	"github.com/capstan-dev/capstan/harness/internal/load"
+	"github.com/capstan-dev/capstan/harness/internal/remote"
+	"github.com/capstan-dev/capstan/internal/clientpod"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/targets"
 )
@@ -68,4 +76,45 @@ func explainByEngine(p plan.Plan, kind string, t targets.Topology) error {
 		return errors.New("fault machine needs nodes on several machines, which only Kubernetes has")
 	}
 	return nil
+}
+
+// placeClients starts the clients in pods, if the cluster has any. The result is nil
+// if the clients must run in this process.
+func (r *running) placeClients(ctx context.Context, sys targets.System) (pods *remote.Clients, err error) {
+	if sys.Cluster().ClientPods == nil {
+		return nil, nil
+	}
+	run := remote.Run{Plan: r.Plan, Place: r.place}
+	if s, ok := sys.(clientpod.Stateful); ok {
+		run.File, run.State, err = s.HandOver()
+		err = withCause(BadPlan, err)
+	}
+	if err == nil {
+		pods, err = remote.Start(ctx, sys.Cluster(), run, r.log)
+	}
+	switch {
+	case err == nil:
+		machines := pods.Machines()
+		slices.Sort(machines)
+		r.phase("the clients run in %s, on %s", humanize.Count(len(machines), "pod"), strings.Join(slices.Compact(machines), ", "))
+	case r.Plan.ClientsFrom > 1 || ctx.Err() != nil:
+		return nil, fmt.Errorf("run the clients in %s: %w", humanize.Count(max(1, r.Plan.ClientsFrom), "pod"), err)
+	default:
+		r.warn("the clients run outside the cluster, so each latency contains the way to the API server: %v", err)
+	}
+	return pods, nil
+}
+
+// ServeClients makes the calls of a run on Kubernetes, in a pod near the nodes.
+// It answers the requests of the harness until the input ends.
+func (c Catalog) ServeClients(in io.Reader, out, log io.Writer) error {
+	return remote.Serve(c.resolveInPod, load.RealTime(), in, out, log)
+}
+
+func (c Catalog) resolveInPod(p plan.Plan) (remote.Resolved, error) {
+	e, err := c.Resolve(p)
+	if err != nil {
+		return remote.Resolved{}, err
+	}
+	return remote.Resolved{Plan: e.Plan, Target: e.Target, Spec: e.Spec("", slog.New(slog.DiscardHandler)), Workload: e.Workload}, nil
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/harness/internal/streams"
 	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/suggest"
 	"github.com/capstan-dev/capstan/nemesis"
@@ -251,7 +252,7 @@ func defaultFaults(t targets.Topology) []plan.Fault {
 func (s Experiment) WithSeed(seed uint64) (Experiment, error) {
 	s.Plan.Seed = seed
 	if s.AnyFaults {
-		s.Plan.Faults = s.drawFaults(Rand(seed, streamFaults))
+		s.Plan.Faults = s.drawFaults(streams.Faults.Of(seed))
 	}
 	return s.catalog.Resolve(s.Plan)
 }

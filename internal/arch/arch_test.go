@@ -55,6 +55,9 @@ var layers = [][]string{
 	{"targets/kafka", "targets/rabbitmq", "targets/nats"},
 	{"targets/own"}, // speaks the protocols of others
 	{"reports"},
+	{"harness/internal/streams", "harness/internal/stall"},
+	{"harness/internal/load"},
+	{"harness/internal/record", "harness/internal/remote"},
 	{"harness", "cmd/internal/etcdreport"},
 	{"harness/shrink", "internal/storedplan"}, // they repeat and compare runs
 	{"harness/hunt"},

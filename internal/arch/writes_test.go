@@ -26,20 +26,20 @@ var mayWrite = map[string]string{
 
 // exactWrites lists all other uses, as FILE FUNCTION NAME.
 var exactWrites = map[string]string{
-	"capstan.go report os.RemoveAll":                      "a temporary folder",
-	"cluster/docker/program.go buildAgent os.Rename":      "capstan's own folder in the cache",
-	"cmd/capstan/github.go publishStep os.OpenFile":       "only appends, to the files that GitHub names for this",
-	"cmd/capstan/up.go detach os.Remove":                  "a temporary file",
-	"cmd/capstan/up.go serveCluster os.Remove":            "the temporary file of detach",
-	"harness/live/client.go All os.Remove":                "a dead socket in capstan's own folder",
-	"harness/podagent.go Close os.RemoveAll":              "a temporary folder in a pod",
-	"harness/podagent.go takeOver os.WriteFile":           "a temporary folder in a pod",
-	"history/unpack.go prepare os.Remove":                 "a temporary file",
-	"history/journal.go WriteFile output.Any":             "for other programs, which choose the file",
-	"linearize/porcupine/info.go VisualizePath os.Create": "for other programs, as in porcupine",
-	"plan/dir.go ReplaceFile output.Any":                  "for other programs, which choose the file",
-	"targets/own/compose.go composeUp os.Remove":          "a temporary file",
-	"targets/own/handover.go takeOver os.WriteFile":       "a temporary folder in a pod",
+	"capstan.go report os.RemoveAll":                         "a temporary folder",
+	"cluster/docker/program.go buildAgent os.Rename":         "capstan's own folder in the cache",
+	"cmd/capstan/github.go publishStep os.OpenFile":          "only appends, to the files that GitHub names for this",
+	"cmd/capstan/up.go detach os.Remove":                     "a temporary file",
+	"cmd/capstan/up.go serveCluster os.Remove":               "the temporary file of detach",
+	"harness/live/client.go All os.Remove":                   "a dead socket in capstan's own folder",
+	"harness/internal/remote/agent.go Close os.RemoveAll":    "a temporary folder in a pod",
+	"harness/internal/remote/agent.go takeOver os.WriteFile": "a temporary folder in a pod",
+	"history/unpack.go prepare os.Remove":                    "a temporary file",
+	"history/journal.go WriteFile output.Any":                "for other programs, which choose the file",
+	"linearize/porcupine/info.go VisualizePath os.Create":    "for other programs, as in porcupine",
+	"plan/dir.go ReplaceFile output.Any":                     "for other programs, which choose the file",
+	"targets/own/compose.go composeUp os.Remove":             "a temporary file",
+	"targets/own/handover.go takeOver os.WriteFile":          "a temporary folder in a pod",
 }
 
 func TestOnlyOutputReplacesFiles(t *testing.T) {

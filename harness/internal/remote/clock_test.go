@@ -1,4 +1,4 @@
-package harness
+package remote
 
 import (
 	"math/rand/v2"

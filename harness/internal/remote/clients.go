@@ -1,4 +1,4 @@
-package harness
+package remote
 
 import (
 	"cmp"
@@ -12,37 +12,37 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/harness/internal/load"
+	"github.com/capstan-dev/capstan/harness/internal/stall"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/agent"
 	"github.com/capstan-dev/capstan/internal/clientpod"
-	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/task"
-	"github.com/capstan-dev/capstan/targets"
+	"github.com/capstan-dev/capstan/plan"
 )
 
 const (
 	// exchangeEvery is how often the harness fetches events and compares the clocks.
 	exchangeEvery = 20 * time.Millisecond
 	setUpTimeout  = time.Minute
+	// answerTimeout is how long a pod may take to tell its times, or to end its calls.
+	answerTimeout = 5 * time.Second
 )
 
-// errClientsLost means that the history ends early, and that calls may be missing at its end.
-var errClientsLost = errors.New("the run is incomplete, because it lost a pod of its clients")
-
-// podClients are clients in pods, as the harness sees them.
-type podClients struct {
+// Clients are clients in pods, as the harness sees them.
+type Clients struct {
 	pods     clientpod.Pods
 	agents   []*agent.Pipe
 	machines []string
 	clock    podClock
-	times    [2]time.Duration // see readSchedstat
+	times    [2]time.Duration // see Schedstat
 
-	loop      *Loop // only records
-	pause     func(pause)
+	timeline  *load.Timeline
+	pause     func(stall.Pause)
 	open      map[int]history.Event // invocations, by process
 	exchanged chan struct{}         // closed after the last exchange
 
@@ -52,45 +52,31 @@ type podClients struct {
 	lost     error
 }
 
-// placeClients starts the clients in pods, if the cluster has any. The result is nil
-// if the clients must run in this process.
-func (r *running) placeClients(ctx context.Context, sys targets.System) (p *podClients, err error) {
-	pods := sys.Cluster().ClientPods
-	if pods == nil {
-		return nil, nil
-	}
-	bare := r.Plan
-	bare.Faults = nil
-	setup := podSetup{
-		Program: programVersion(), Plan: bare.YAML(), Place: r.place, Token: rand.Text(),
-		Nodes: sys.Cluster().Nodes, Serving: sys.Cluster().ServingNodes(), Addresses: pods.Addresses(),
-	}
-	if s, ok := sys.(clientpod.Stateful); ok {
-		setup.File, setup.State, err = s.HandOver()
-		err = withCause(BadPlan, err)
-	}
-	if err == nil {
-		p, err = startPodClients(ctx, pods, setup, r.log)
-	}
-	switch {
-	case err == nil:
-		r.phase("the clients run in %s, on %s", humanize.Count(len(p.agents), "pod"), strings.Join(slices.Compact(slices.Sorted(slices.Values(p.machines))), ", "))
-	case r.Plan.ClientsFrom > 1 || ctx.Err() != nil:
-		return nil, fmt.Errorf("run the clients in %s: %w", humanize.Count(max(1, r.Plan.ClientsFrom), "pod"), err)
-	default:
-		r.warn("the clients run outside the cluster, so each latency contains the way to the API server: %v", err)
-	}
-	return p, nil
+// Run is what the pods must know about a run.
+type Run struct {
+	Plan plan.Plan
+	// Place is targets.Spec.Place. File and State are the result of clientpod.Stateful.
+	Place       string
+	File, State []byte
 }
 
-func startPodClients(ctx context.Context, pods clientpod.Pods, setup podSetup, log *slog.Logger) (*podClients, error) {
+// Start starts the clients in the client pods of a cluster.
+func Start(ctx context.Context, c *cluster.Cluster, r Run, log *slog.Logger) (*Clients, error) {
+	r.Plan.Faults = nil
+	return start(ctx, c.ClientPods, podSetup{
+		Program: programVersion(), Plan: r.Plan.YAML(), Place: r.Place, File: r.File, State: r.State, Token: rand.Text(),
+		Nodes: c.Nodes, Serving: c.ServingNodes(), Addresses: c.ClientPods.Addresses(),
+	}, log)
+}
+
+func start(ctx context.Context, pods clientpod.Pods, setup podSetup, log *slog.Logger) (*Clients, error) {
 	ctx, cancel := context.WithTimeout(ctx, setUpTimeout)
 	defer cancel()
 	all, err := pods.StartAgents(ctx)
 	if err != nil {
 		return nil, err
 	}
-	p := &podClients{pods: pods, open: map[int]history.Event{}, exchanged: make(chan struct{}, 1)}
+	p := &Clients{pods: pods, open: map[int]history.Event{}, exchanged: make(chan struct{}, 1)}
 	var others []int
 	for i, process := range all {
 		p.agents, p.machines = append(p.agents, pipeOver(process, "the pod on "+process.Machine, log)), append(p.machines, process.Machine)
@@ -109,7 +95,7 @@ func startPodClients(ctx context.Context, pods clientpod.Pods, setup podSetup, l
 		err = p.agents[0].Call(ctx, verbSetUp, setup, nil)
 	}
 	if err != nil {
-		p.close()
+		p.Close()
 		return nil, err
 	}
 	return p, nil
@@ -125,27 +111,28 @@ func pipeOver(conn net.Conn, name string, log *slog.Logger) *agent.Pipe {
 	}, log)
 }
 
-// close ends the agents. p may be nil.
-func (p *podClients) close() {
-	if p != nil {
-		for _, a := range p.agents {
-			a.Close()
-		}
+// Close ends the agents.
+func (p *Clients) Close() {
+	for _, a := range p.agents {
+		a.Close()
 	}
 }
 
-// readSchedstat returns the latest schedstat that the first pod has told.
-func (p *podClients) readSchedstat() schedstat {
-	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
+// Machines returns the machine of each pod.
+func (p *Clients) Machines() []string { return slices.Clone(p.machines) }
+
+// Schedstat returns the latest schedstat that the first pod has told.
+func (p *Clients) Schedstat() stall.Schedstat {
+	ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
 	defer cancel()
-	_ = p.agents[0].Call(ctx, verbSchedule, agent.None{}, &p.times) // the exchanges notice a loss
-	return schedstat{p.times[0], p.times[1]}
+	_ = p.agents[0].Call(ctx, verbSchedstat, agent.None{}, &p.times) // the exchanges notice a loss
+	return stall.Schedstat{Ran: p.times[0], Waited: p.times[1]}
 }
 
-// follow sets the clock of the history to zero. Then it records the events of the
-// pods in the loop, until `end` is called.
-func (p *podClients) follow(loop *Loop, pause func(pause)) (end func()) {
-	p.loop, p.pause = loop, pause
+// Follow sets the clock of the history to zero. Then it records the events of the
+// pods in the timeline, until `end` is called.
+func (p *Clients) Follow(timeline *load.Timeline, pause func(stall.Pause)) (end func()) {
+	p.timeline, p.pause = timeline, pause
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
 		defer close(p.exchanged)
@@ -169,30 +156,31 @@ func (p *podClients) follow(loop *Loop, pause func(pause)) (end func()) {
 	}
 }
 
-func (p *podClients) exchange(ctx context.Context) error {
+func (p *Clients) exchange(ctx context.Context) error {
 	p.mu.Lock()
 	drive := p.drive
 	p.mu.Unlock()
-	orders := podOrders{Addresses: p.pods.Addresses(), Faults: p.loop.faults.Load(), Drive: drive}
+	orders := podOrders{Addresses: p.pods.Addresses(), Faults: p.timeline.Faults.Load(), Drive: drive}
 	var report podReport
-	sent := p.loop.Now()
+	sent := p.timeline.Now()
 	if err := p.agents[0].Call(ctx, verbExchange, orders, &report); err != nil {
 		return err
 	}
-	p.clock.note(sent, report.Now, p.loop.Now())
+	p.clock.note(sent, report.Now, p.timeline.Now())
 	events, err := decodeEvents(report.Events)
 	if err != nil {
 		return fmt.Errorf("decode its events: %w", err)
 	}
 	for _, e := range events {
-		p.open[e.Process] = e
-		if e.Kind != history.Invoke {
+		if e.Kind == history.Invoke {
+			p.open[e.Process] = e
+		} else {
 			delete(p.open, e.Process)
 		}
-		p.loop.record(e)
+		p.timeline.Record(e)
 	}
 	for _, gap := range report.Pauses {
-		p.pause(pause{gap[0], gap[1]})
+		p.pause(stall.Pause{Stopped: gap[0], Suspended: gap[1]})
 	}
 	if report.Lost != "" {
 		p.noteLoss(errors.New(report.Lost))
@@ -206,59 +194,62 @@ func (p *podClients) exchange(ctx context.Context) error {
 	return nil
 }
 
-func (p *podClients) noteLoss(why error) {
+func (p *Clients) noteLoss(why error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.lost == nil && why != nil {
-		p.lost = fmt.Errorf("%w: %w", errClientsLost, why)
+		p.lost = fmt.Errorf("%w: %w", load.ErrClientsLost, why)
 	}
 }
 
-func (p *podClients) endOpenCalls() {
-	_, most := p.ahead()
-	at := p.loop.Now() + most
+func (p *Clients) endOpenCalls() {
+	_, most := p.Ahead()
+	at := p.timeline.Now() + most
 	for _, process := range slices.Sorted(maps.Keys(p.open)) {
 		e := p.open[process]
 		e.Time, e.Due, e.Kind, e.Err = max(e.Time, at), 0, history.Info, "the pod of the client was lost"
-		p.loop.record(e)
+		p.timeline.Record(e)
 	}
 }
 
 // await lets the first pod drive, and waits until all events of this are recorded.
-func (p *podClients) await(ctx, stop context.Context, d podDrive, goOn func() bool) error {
+func (p *Clients) await(ctx, stop context.Context, d podDrive, goOn func() bool) error {
 	d.Number = p.drive.Number + 1 // only this goroutine changes the field
 	waiting, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	defer context.AfterFunc(ctx, func() {
-		if task.Sleep(waiting, letGo) == nil {
+		if task.Sleep(waiting, answerTimeout) == nil {
 			p.agents[0].Abandon(errors.New("it did not end its calls"))
 		}
 	})()
 	for more := true; ; _, more = <-p.exchanged {
-		d.Stop, d.Cancel = d.Stop || !goOn() || stop.Err() != nil || p.loop.failed() != nil, ctx.Err() != nil
+		d.Stop, d.Cancel = d.Stop || !goOn() || stop.Err() != nil || p.timeline.Err() != nil, ctx.Err() != nil
 		p.mu.Lock()
 		d.Stop = d.Stop || p.lost != nil
 		p.drive = d
 		finished, lost := p.finished == d.Number, p.lost
 		p.mu.Unlock()
 		if finished || !more {
-			return cmp.Or(lost, p.loop.failed())
+			return cmp.Or(lost, p.timeline.Err())
 		}
 	}
 }
 
-func (p *podClients) runLoad(ctx, stop context.Context, limit time.Duration, goOn func() bool) error {
+// RunLoad returns when all events of the load are recorded here.
+func (p *Clients) RunLoad(ctx, stop context.Context, limit time.Duration, goOn func() bool) error {
 	return p.await(ctx, stop, podDrive{Limit: limit}, goOn)
 }
 
-func (p *podClients) runFinal(ctx context.Context, limit time.Duration, announce func()) error {
-	before, once := p.loop.invoked.Load(), sync.OnceFunc(announce)
+// RunFinal announces the final reads when the first of them arrives.
+func (p *Clients) RunFinal(ctx context.Context, limit time.Duration, announce func()) error {
+	before, once := p.timeline.Invoked.Load(), sync.OnceFunc(announce)
 	return p.await(ctx, ctx, podDrive{Limit: limit, Final: true}, func() bool {
-		if p.loop.invoked.Load() > before {
+		if p.timeline.Invoked.Load() > before {
 			once()
 		}
 		return true
 	})
 }
 
-func (p *podClients) ahead() (least, most time.Duration) { return p.clock.ahead(p.loop.Now()) }
+// Ahead compares the clock of the first pod with that of the timeline.
+func (p *Clients) Ahead() (least, most time.Duration) { return p.clock.ahead(p.timeline.Now()) }

@@ -1,4 +1,4 @@
-package harness
+package load
 
 import (
 	"sync/atomic"
@@ -45,7 +45,7 @@ type workerNodes struct {
 	disturbed bool          // a fault was in force at the last call
 }
 
-func newPlaces(nodes []string, workers int, faults *atomic.Int32) *workerNodes {
+func newWorkerNodes(nodes []string, workers int, faults *atomic.Int32) *workerNodes {
 	p := &workerNodes{nodes: nodes, at: make([]int, workers), refused: make([]float64, len(nodes)), refuses: make([]bool, len(nodes)), faults: faults}
 	for w := range p.at {
 		p.at[w] = w % len(nodes)

@@ -1,14 +1,18 @@
-package harness
+// Package stall measures how long the process of the clients did not run, because the
+// machine was busy or somebody stopped it. The system is not to blame for such times.
+package stall
 
 import (
 	"context"
 	"time"
+
+	"github.com/capstan-dev/capstan/internal/task"
 )
 
-// pause is a time in which this process did not run. `stopped` is its length on
+// Pause is a time in which this process did not run. Stopped is its length on
 // the clock of the history. This clock stops while the machine is suspended, so
-// this time is in the field `suspended`.
-type pause struct{ stopped, suspended time.Duration }
+// this time is in the field Suspended.
+type Pause struct{ Stopped, Suspended time.Duration }
 
 // shortestPause is the shortest pause that counts. On a busy machine, a process
 // often waits for a part of a second.
@@ -26,18 +30,21 @@ type clocks interface {
 	now() (running, passed time.Duration)
 }
 
-// watchPauses reports each time in which this process did not run, until ctx
-// ends.
-func watchPauses(ctx context.Context, c clocks, report func(pause)) {
+// WatchPauses reports each time in which this process did not run, until ctx ends.
+func WatchPauses(ctx context.Context, report func(Pause)) {
+	watchPauses(ctx, realClocks{time.Now()}, report)
+}
+
+func watchPauses(ctx context.Context, c clocks, report func(Pause)) {
 	running, passed := c.now()
 	for c.sleep(ctx, pauseTick) {
 		r, p := c.now()
-		gap := pause{stopped: r - running - pauseTick, suspended: (p - passed) - (r - running)}
+		gap := Pause{Stopped: r - running - pauseTick, Suspended: (p - passed) - (r - running)}
 		running, passed = r, p
-		if gap.suspended < shortestPause {
-			gap.suspended = 0
+		if gap.Suspended < shortestPause {
+			gap.Suspended = 0
 		}
-		if gap.stopped >= shortestPause || gap.suspended > 0 {
+		if gap.Stopped >= shortestPause || gap.Suspended > 0 {
 			report(gap)
 		}
 	}
@@ -47,7 +54,7 @@ func watchPauses(ctx context.Context, c clocks, report func(pause)) {
 type realClocks struct{ start time.Time }
 
 func (realClocks) sleep(ctx context.Context, d time.Duration) bool {
-	return RealTime().Sleep(ctx, d) == nil
+	return task.Sleep(ctx, d) == nil
 }
 
 func (c realClocks) now() (running, passed time.Duration) {

@@ -1,4 +1,4 @@
-package harness
+package record
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/harness/internal/load"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
@@ -19,21 +20,11 @@ import (
 // verifyTimeout is the time limit for the last measurement of a fault.
 const verifyTimeout = 30 * time.Second
 
-// NewNemesis returns a nemesis for a cluster on which no fault is in force. The
-// nemesis uses the cluster's own runtime, or real time if there is none.
-func NewNemesis(c *cluster.Cluster, seed uint64) *nemesis.Nemesis {
-	rt := c.Runtime
-	if rt == nil {
-		rt = RealTime()
-	}
-	return nemesis.New(c, rt, seed)
-}
-
 // nemesisTask injects and heals the faults of a schedule at their times. Each
 // fault has its own task.
 type nemesisTask struct {
-	loop     *Loop
-	clients  clients
+	timeline *load.Timeline
+	clients  load.Clients
 	cluster  *cluster.Cluster
 	nemesis  *nemesis.Nemesis
 	schedule nemesis.Schedule
@@ -65,7 +56,7 @@ func (n *nemesisTask) run(ctx context.Context) {
 		if step.On != (plan.Trigger{}) {
 			continue
 		}
-		if n.loop.Runtime.Sleep(ctx, step.At-n.loop.Now()) != nil {
+		if n.timeline.Runtime.Sleep(ctx, step.At-n.timeline.Now()) != nil {
 			return
 		}
 		n.startTask(func() { n.runFault(ctx, step, step.At) })
@@ -75,8 +66,8 @@ func (n *nemesisTask) run(ctx context.Context) {
 // startTask runs f in a new task, and counts the task until f returns.
 func (n *nemesisTask) startTask(f func()) {
 	n.count(1)
-	n.loop.Runtime.Go(func() {
-		defer n.loop.Runtime.Wake()
+	n.timeline.Runtime.Go(func() {
+		defer n.timeline.Runtime.Wake()
 		defer n.count(-1)
 		f()
 	})
@@ -96,8 +87,8 @@ func (n *nemesisTask) isDone() bool {
 
 // runFault injects one fault, waits for its duration, and heals it.
 func (n *nemesisTask) runFault(ctx context.Context, step nemesis.Step, at time.Duration) {
-	n.loop.faults.Add(1)
-	defer n.loop.faults.Add(-1)
+	n.timeline.Faults.Add(1)
+	defer n.timeline.Faults.Add(-1)
 	id := n.nemesis.Number()
 	plain := history.FaultDetail{ID: id, Fault: step.Fault.Name()}
 	n.recordEvent(history.Invoke, "start", plain, nil)
@@ -111,7 +102,7 @@ func (n *nemesisTask) runFault(ctx context.Context, step nemesis.Step, at time.D
 	seen := history.Window{FaultDetail: detail, Started: err == nil}
 	last := plain
 	if err == nil {
-		_ = n.loop.Runtime.Sleep(ctx, n.remainingDuration(step, at, n.loop.Now())) // if ctx ends first, the fault is healed early
+		_ = n.timeline.Runtime.Sleep(ctx, n.remainingDuration(step, at, n.timeline.Now())) // if ctx ends first, the fault is healed early
 		last = n.verify(id, detail)
 	}
 	n.recordEvent(history.Invoke, "stop", last, nil)
@@ -122,7 +113,7 @@ func (n *nemesisTask) runFault(ctx context.Context, step nemesis.Step, at time.D
 	n.recordEvent(history.Info, "stop", healed, herr)
 	seen.Last, seen.After = last, healed
 	n.noteForce(detail.Kind(), seen.Force() == history.InForce)
-	_ = n.loop.Journal.Flush() // the loop sees the same error at its next event
+	n.timeline.Flush()
 	n.startTask(func() { n.restartCrashed(ctx) })
 }
 
@@ -162,7 +153,7 @@ func (n *nemesisTask) restartCrashed(ctx context.Context) {
 // verify measures a fault again right before its heal. A fault that cannot be
 // measured is not proven.
 func (n *nemesisTask) verify(id int, start history.FaultDetail) history.FaultDetail {
-	limit, cancel := n.loop.Runtime.WithTimeout(n.rest, verifyTimeout)
+	limit, cancel := n.timeline.Runtime.WithTimeout(n.rest, verifyTimeout)
 	defer cancel()
 	d, err := n.nemesis.Verify(limit, id)
 	if err != nil {
@@ -177,19 +168,19 @@ func (n *nemesisTask) verify(id int, start history.FaultDetail) history.FaultDet
 // recordEvent writes an event. When an injection begins, most details of the
 // fault are not known yet.
 func (n *nemesisTask) recordEvent(kind history.Kind, verb string, d history.FaultDetail, err error) {
-	n.recordEventAt(n.loop.Now(), kind, verb, d, err)
+	n.recordEventAt(n.timeline.Now(), kind, verb, d, err)
 }
 
 // latestNow returns a time that the clock of the history has not passed yet.
 func (n *nemesisTask) latestNow() time.Duration {
-	_, most := n.clients.ahead()
-	return n.loop.Now() + most
+	_, most := n.clients.Ahead()
+	return n.timeline.Now() + most
 }
 
-// recordEventAt takes a time of Loop.Now. If the history has another clock, each deed
+// recordEventAt takes a time of Timeline.Now. If the history has another clock, each deed
 // begins as early and ends as late as that clock may have shown.
 func (n *nemesisTask) recordEventAt(at time.Duration, kind history.Kind, verb string, d history.FaultDetail, err error) {
-	least, most := n.clients.ahead()
+	least, most := n.clients.Ahead()
 	if kind == history.Invoke {
 		at = max(0, at+least)
 	} else {
@@ -197,8 +188,8 @@ func (n *nemesisTask) recordEventAt(at time.Duration, kind history.Kind, verb st
 	}
 	d.Masks = slices.Clone(d.Masks)
 	for i := range d.Masks { // convert the times to the clock of the history
-		d.Masks[i].From += least - n.loop.base
-		d.Masks[i].To += most - n.loop.base
+		d.Masks[i].From += least - n.timeline.Origin
+		d.Masks[i].To += most - n.timeline.Origin
 	}
 	value, merr := json.Marshal(d)
 	if merr != nil {
@@ -208,7 +199,7 @@ func (n *nemesisTask) recordEventAt(at time.Duration, kind history.Kind, verb st
 	if err != nil {
 		e.Err = err.Error()
 	}
-	n.loop.record(e)
+	n.timeline.Record(e)
 }
 
 // These are the intervals at which triggers are checked. Only the system itself
@@ -226,7 +217,7 @@ func (n *nemesisTask) runTriggered(ctx context.Context, step nemesis.Step) {
 		n.missed = append(n.missed, fmt.Sprintf("fault %v never began: %v", step, err))
 		return
 	}
-	n.runFault(ctx, step, n.loop.Now())
+	n.runFault(ctx, step, n.timeline.Now())
 }
 
 func (n *nemesisTask) waitForTrigger(ctx context.Context, t plan.Trigger) error {
@@ -234,14 +225,14 @@ func (n *nemesisTask) waitForTrigger(ctx context.Context, t plan.Trigger) error 
 	case plan.LeaderChange:
 		return n.waitForLeaderChange(ctx)
 	case plan.NthInfo:
-		return n.waitForCount(ctx, func() int64 { return n.loop.infos.Load() }, t)
+		return n.waitForCount(ctx, func() int64 { return n.timeline.Infos.Load() }, t)
 	}
-	return n.waitForCount(ctx, func() int64 { return n.loop.invoked.Load() }, t)
+	return n.waitForCount(ctx, func() int64 { return n.timeline.Invoked.Load() }, t)
 }
 
 func (n *nemesisTask) waitForCount(ctx context.Context, count func() int64, t plan.Trigger) error {
 	for count() < int64(t.N) {
-		if n.loop.Runtime.Sleep(ctx, pollCount) != nil {
+		if n.timeline.Runtime.Sleep(ctx, pollCount) != nil {
 			return fmt.Errorf("there were %d of %d", count(), t.N)
 		}
 	}
@@ -266,7 +257,7 @@ func (n *nemesisTask) waitForLeaderChange(ctx context.Context) error {
 		case !slices.Equal(first, now):
 			return nil
 		}
-		if n.loop.Runtime.Sleep(ctx, pollLeader) != nil {
+		if n.timeline.Runtime.Sleep(ctx, pollLeader) != nil {
 			return errors.New("the leader did not change")
 		}
 	}

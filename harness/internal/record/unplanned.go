@@ -1,4 +1,4 @@
-package harness
+package record
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/harness/internal/stall"
 	"github.com/capstan-dev/capstan/history"
 )
 
@@ -33,7 +34,7 @@ func (u *unplanned) watch(ctx context.Context) {
 		u.done.Go(func() { n.cluster.Incidents(ctx, u.record) })
 	}
 	if n.cluster.Runtime == nil {
-		u.done.Go(func() { watchPauses(ctx, realClocks{time.Now()}, u.recordPause) })
+		u.done.Go(func() { stall.WatchPauses(ctx, u.recordPause) })
 	}
 }
 
@@ -49,7 +50,7 @@ func (u *unplanned) close(ctx context.Context) []history.FaultDetail {
 			continue
 		}
 		if s, err := u.n.cluster.Procs.State(limit, d.Nodes[0]); err == nil && s == cluster.Running {
-			u.end(u.n.loop.Now(), d.Nodes[0], d.Fault, d.Nodes[0]+" runs again")
+			u.end(u.n.timeline.Now(), d.Nodes[0], d.Fault, d.Nodes[0]+" runs again")
 		}
 	}
 	return u.all
@@ -59,7 +60,7 @@ func (u *unplanned) close(ctx context.Context) []history.FaultDetail {
 const probeTimeout = 5 * time.Second
 
 func (u *unplanned) record(i cluster.Incident) {
-	at := max(0, u.n.loop.Now()-i.Ago)
+	at := max(0, u.n.timeline.Now()-i.Ago)
 	fault := ""
 	if i.Fault != "" {
 		fault = fmt.Sprintf("%s %s(%s)", history.Unplanned, i.Fault, i.Node)
@@ -82,7 +83,7 @@ func (u *unplanned) begin(at time.Duration, d history.FaultDetail) {
 	d.ID, d.Proven, d.State, d.Felt, d.Met = u.n.nemesis.Number(), true, history.InForce, history.WasFelt, d.Proof
 	u.n.recordEventAt(at, history.Invoke, "start", history.FaultDetail{ID: d.ID, Fault: d.Fault}, nil)
 	u.n.recordEventAt(at, history.Info, "start", d, nil)
-	u.n.loop.faults.Add(1)
+	u.n.timeline.Faults.Add(1)
 	u.open, u.all = append(u.open, d), append(u.all, d)
 }
 
@@ -97,18 +98,18 @@ func (u *unplanned) end(at time.Duration, node, fault, proof string) {
 		}
 		u.n.recordEventAt(at, history.Invoke, "stop", history.FaultDetail{ID: d.ID, Fault: d.Fault}, nil)
 		u.n.recordEventAt(at, history.Info, "stop", history.FaultDetail{ID: d.ID, Fault: d.Fault, Proven: true, State: history.Healed, Proof: proof}, nil)
-		u.n.loop.faults.Add(-1)
+		u.n.timeline.Faults.Add(-1)
 		return true
 	})
 }
 
 // recordPause records that this process or the whole machine did not run.
-func (u *unplanned) recordPause(p pause) {
-	now := u.n.loop.Now()
-	d := history.FaultDetail{Fault: history.Unplanned + " freeze(capstan)", Proof: fmt.Sprintf("capstan did not run for %v: somebody stopped it, or the machine was too busy", p.stopped.Round(time.Millisecond))}
-	if p.suspended > 0 {
-		d = history.FaultDetail{Fault: history.Unplanned + " pause(machine)", Proof: fmt.Sprintf("the machine was suspended for %v", p.suspended.Round(time.Millisecond))}
+func (u *unplanned) recordPause(p stall.Pause) {
+	now := u.n.timeline.Now()
+	d := history.FaultDetail{Fault: history.Unplanned + " freeze(capstan)", Proof: fmt.Sprintf("capstan did not run for %v: somebody stopped it, or the machine was too busy", p.Stopped.Round(time.Millisecond))}
+	if p.Suspended > 0 {
+		d = history.FaultDetail{Fault: history.Unplanned + " pause(machine)", Proof: fmt.Sprintf("the machine was suspended for %v", p.Suspended.Round(time.Millisecond))}
 	}
-	u.begin(max(0, now-p.stopped), d)
+	u.begin(max(0, now-p.Stopped), d)
 	u.end(now, "", d.Fault, "capstan runs again")
 }

@@ -1,4 +1,4 @@
-package harness
+package record
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/task"
 )
 
 // After the load of a run, capstan heals all faults, waits until the system is
@@ -27,8 +28,8 @@ const (
 // healBudget returns how long a run may take after its load. A whole run takes at
 // most twice its time limit, and half a minute. A system that starts slowly gets
 // more time, because it may have to start again.
-func (c Config) healBudget(load time.Duration) time.Duration {
-	return c.Plan.Quiesce + shortestRest + max(min(2*c.Plan.TimeLimit-load, longestWait), 2*c.Boot)
+func (c Config) healBudget(elapsed time.Duration) time.Duration {
+	return c.Plan.Quiesce + shortestRest + max(min(2*c.Plan.TimeLimit-elapsed, longestWait), 2*c.Boot)
 }
 
 // beginRest creates the context in which faults are healed. This context
@@ -36,8 +37,8 @@ func (c Config) healBudget(load time.Duration) time.Duration {
 func (n *nemesisTask) beginRest(ctx context.Context, c Config) (end func()) {
 	n.rest, n.giveUp = context.WithCancel(context.WithoutCancel(ctx))
 	forget := context.AfterFunc(ctx, func() {
-		if !c.removed {
-			_ = RealTime().Sleep(n.rest, abortTime)
+		if !c.Removed {
+			_ = task.Sleep(n.rest, abortTime)
 		}
 		n.giveUp()
 	})
@@ -49,14 +50,14 @@ func (n *nemesisTask) endBy(at time.Duration) {
 	if n.end.Swap(int64(at)) > 0 {
 		return // the task below runs already
 	}
-	n.loop.Runtime.Go(func() {
-		for n.restLeft() > 0 && n.loop.Runtime.Sleep(n.rest, n.restLeft()) == nil {
+	n.timeline.Runtime.Go(func() {
+		for n.restLeft() > 0 && n.timeline.Runtime.Sleep(n.rest, n.restLeft()) == nil {
 		}
 		n.giveUp()
 	})
 }
 
-func (n *nemesisTask) restLeft() time.Duration { return time.Duration(n.end.Load()) - n.loop.Now() }
+func (n *nemesisTask) restLeft() time.Duration { return time.Duration(n.end.Load()) - n.timeline.Now() }
 
 // wait returns when all tasks have ended, or when the rest of the run must be
 // over.
@@ -64,7 +65,7 @@ func (n *nemesisTask) wait() {
 	if left := n.nemesis.List(); len(left) > 0 {
 		n.say("healing " + namesOf(left))
 	}
-	rt := n.loop.Runtime
+	rt := n.timeline.Runtime
 	for !n.isDone() && n.rest.Err() == nil {
 		rt.Wait(n.rest, history.Forever)
 	}
@@ -86,7 +87,7 @@ func namesOf(faults []history.FaultDetail) string {
 // the cluster cannot become whole again. Until the context `late` ends, servers
 // that die because of a fault are started again.
 func (n *nemesisTask) healAll(ctx, late context.Context, c Config, out *Outcome) (whole bool) {
-	if ctx.Err() != nil && c.removed {
+	if ctx.Err() != nil && c.Removed {
 		return false // the cluster is about to be removed
 	}
 	n.say("healing")
@@ -96,10 +97,10 @@ func (n *nemesisTask) healAll(ctx, late context.Context, c Config, out *Outcome)
 			n.recordEvent(history.Info, "stop", healed, err)
 		}
 	}
-	n.loop.Runtime.Go(func() { n.restartCrashed(late) })
+	n.timeline.Runtime.Go(func() { n.restartCrashed(late) })
 	limit, cancel := n.rest, context.CancelFunc(func() {})
 	if limit.Err() != nil {
-		limit, cancel = n.loop.Runtime.WithTimeout(context.WithoutCancel(ctx), abortTime)
+		limit, cancel = n.timeline.Runtime.WithTimeout(context.WithoutCancel(ctx), abortTime)
 	}
 	defer cancel()
 	err := n.nemesis.HealAll(limit)
@@ -107,7 +108,7 @@ func (n *nemesisTask) healAll(ctx, late context.Context, c Config, out *Outcome)
 		err = n.nemesis.HealAll(limit) // HealAll reports only once that an agent had healed by itself
 	}
 	if err != nil {
-		out.problem("heal: %v", err)
+		out.AddProblem("heal: %v", err)
 	}
 	return !errors.Is(err, cluster.ErrGone)
 }
@@ -118,21 +119,21 @@ func (n *nemesisTask) awaitSystem(ctx context.Context, c Config, out *Outcome) b
 	ctx, release := mergeContexts(ctx, n.rest)
 	defer release()
 	n.say(fmt.Sprintf("waiting until the system is ready, for at most %v", n.restLeft().Round(time.Second)))
-	ready, cancel := n.loop.Runtime.WithTimeout(ctx, n.restLeft()-c.Plan.Quiesce)
+	ready, cancel := n.timeline.Runtime.WithTimeout(ctx, n.restLeft()-c.Plan.Quiesce)
 	defer cancel()
 	for _, node := range n.cluster.Nodes {
 		if n.cluster.Procs == nil {
 			break
 		}
 		if s, err := n.cluster.Procs.State(ready, node); err == nil && s == cluster.Gone {
-			out.problem("the system did not become ready after the heal: somebody has removed the server of %s", node)
+			out.AddProblem("the system did not become ready after the heal: somebody has removed the server of %s", node)
 			return false
 		}
 	}
 	err := c.System.Ready(ready)
 	if err != nil && ctx.Err() == nil {
-		out.problem("the system did not become ready after the heal: %v", err)
+		out.AddProblem("the system did not become ready after the heal: %v", err)
 	}
-	_ = n.loop.Runtime.Sleep(ctx, c.Plan.Quiesce) // only an interruption ends this early
+	_ = n.timeline.Runtime.Sleep(ctx, c.Plan.Quiesce) // only an interruption ends this early
 	return err == nil
 }

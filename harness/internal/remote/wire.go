@@ -1,4 +1,11 @@
-package harness
+// Package remote runs the clients of a run in pods near the nodes.
+//
+// The Loop of a run is in the first pod of the clients. It lets the
+// other pods make some of its calls, see calls.go, but records all events itself.
+// So one clock orders all calls, and one stream brings them to the harness. If this
+// stream breaks, the harness has a beginning of the history without gaps: no read
+// in it has seen a write that is missing.
+package remote
 
 import (
 	"bytes"
@@ -10,17 +17,11 @@ import (
 	"github.com/capstan-dev/capstan/history"
 )
 
-// On Kubernetes, the Loop of a run is in the first pod of the clients. It lets the
-// other pods make some of its calls, see podcalls.go, but records all events itself.
-// So one clock orders all calls, and one stream brings them to the harness. If this
-// stream breaks, the harness has a beginning of the history without gaps: no read
-// in it has seen a write that is missing.
-
 // The harness sends these requests to the pods.
 const (
-	verbSetUp    = "clients.setup"    // podSetup, answered with podSetup.Listen as it was opened
-	verbExchange = "clients.exchange" // podOrders, answered with podReport; only for the first pod
-	verbSchedule = "clients.schedule" // answered with the two times of a schedstat
+	verbSetUp     = "clients.setup"    // podSetup, answered with podSetup.Listen as it was opened
+	verbExchange  = "clients.exchange" // podOrders, answered with podReport; only for the first pod
+	verbSchedstat = "clients.schedule" // answered with the two times of a schedstat
 )
 
 // podSetup lets a pod build the clients of a run. It may contain secrets.
@@ -45,7 +46,7 @@ type podOrders struct {
 	Drive     podDrive
 }
 
-// podDrive asks for one call of runLoad or runFinal.
+// podDrive asks for one call of RunLoad or RunFinal.
 type podDrive struct {
 	Number       int // counted from 1
 	Limit        time.Duration

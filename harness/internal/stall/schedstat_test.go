@@ -1,4 +1,4 @@
-package harness
+package stall
 
 import (
 	"os"
@@ -11,7 +11,7 @@ import (
 	"github.com/capstan-dev/capstan/plan"
 )
 
-func TestMachineLoad(t *testing.T) {
+func TestMeter(t *testing.T) {
 	dir := t.TempDir()
 	write := func(thread, text string) {
 		if err := os.MkdirAll(filepath.Join(dir, thread), 0o755); err != nil {
@@ -26,7 +26,7 @@ func TestMachineLoad(t *testing.T) {
 	write("1", "15000000 1000000 14\n")
 	write("2", "10000000 60000000 3\n")
 	now := readSchedstat(dir)
-	if now != (schedstat{25 * time.Millisecond, 61 * time.Millisecond}) {
+	if now != (Schedstat{25 * time.Millisecond, 61 * time.Millisecond}) {
 		t.Errorf("read %+v", now)
 	}
 	if got := now.share(before); got != 0.75 {
@@ -40,7 +40,7 @@ func TestMachineLoad(t *testing.T) {
 func TestEchoTime(t *testing.T) {
 	var asked int
 	synctest.Test(t, func(t *testing.T) {
-		end := watchMachineLoad(func() time.Duration { asked++; return time.Duration(asked) * time.Millisecond }, ownSchedstat)
+		end := Measure(func() time.Duration { asked++; return time.Duration(asked) * time.Millisecond }, OwnSchedstat)
 		time.Sleep(3500 * time.Millisecond)
 		var info plan.Info
 		end(&info)

@@ -1,4 +1,4 @@
-package harness
+package record
 
 import (
 	"context"
@@ -19,16 +19,16 @@ import (
 // faults masked them all the time. In this case, extendRun injects one fault of
 // each missing kind again, without other faults.
 func extendRun(ctx, stop context.Context, c Config, nem *nemesisTask) error {
-	short := func() bool { n := nem.loop.oks.Load(); return 0 < n && n < minOK }
+	short := func() bool { n := nem.timeline.OKs.Load(); return 0 < n && n < MinOK }
 	again := nem.neverInForce()
 	end := 2 * c.Plan.TimeLimit
-	left := min(c.Plan.TimeLimit, end-nem.loop.Now())
+	left := min(c.Plan.TimeLimit, end-nem.timeline.Now())
 	if c.Short || left <= 0 || stop.Err() != nil || nem.rest.Err() != nil || !short() && len(again) == 0 {
 		return nil
 	}
 	var why []string
 	if short() {
-		why = append(why, fmt.Sprintf("only %s ok so far", humanize.Count(int(nem.loop.oks.Load()), "operation")))
+		why = append(why, fmt.Sprintf("only %s ok so far", humanize.Count(int(nem.timeline.OKs.Load()), "operation")))
 	}
 	for _, step := range again {
 		why = append(why, "no fault "+history.FaultDetail{Fault: step.Fault.Name()}.Kind()+" was in force")
@@ -41,14 +41,14 @@ func extendRun(ctx, stop context.Context, c Config, nem *nemesisTask) error {
 	nem.startTask(func() {
 		defer done.Store(true)
 		for _, step := range again {
-			if at := nem.loop.Now(); at+step.For <= end && limit.Err() == nil {
+			if at := nem.timeline.Now(); at+step.For <= end && limit.Err() == nil {
 				nem.runFault(limit, step, at)
 			}
 		}
 	})
-	err := nem.clients.runLoad(ctx, stop, left, func() bool { return short() || !done.Load() })
+	err := nem.clients.RunLoad(ctx, stop, left, func() bool { return short() || !done.Load() })
 	cancel()
-	nem.endBy(nem.loop.Now() + c.healBudget(nem.loop.Now()))
+	nem.endBy(nem.timeline.Now() + c.healBudget(nem.timeline.Now()))
 	nem.wait()
 	return err
 }

@@ -1,4 +1,4 @@
-package harness
+package load
 
 import (
 	"sync/atomic"
@@ -8,12 +8,12 @@ import (
 	"github.com/capstan-dev/capstan/history"
 )
 
-// TestPlaces checks that each node that refuses calls keeps one worker. When
+// TestWorkerNodes checks that each node that refuses calls keeps one worker. When
 // the node answers again, the other workers return. During a fault, no worker
 // moves.
-func TestPlaces(t *testing.T) {
+func TestWorkerNodes(t *testing.T) {
 	var faults atomic.Int32
-	p := newPlaces([]string{"n1", "n2", "n3"}, 9, &faults)
+	p := newWorkerNodes([]string{"n1", "n2", "n3"}, 9, &faults)
 	primary := "n1"
 	ask := func() (on map[string]int) {
 		for range 100 {
@@ -61,7 +61,7 @@ func TestBackoff(t *testing.T) {
 // because half of the calls are writes.
 func TestNodeThatAnswersHalfIsUsed(t *testing.T) {
 	var faults atomic.Int32
-	p := newPlaces([]string{"n1", "n2"}, 4, &faults)
+	p := newWorkerNodes([]string{"n1", "n2"}, 4, &faults)
 	for i := range 400 {
 		end := history.Event{Kind: history.OK}
 		if i/4%2 == 1 {

@@ -1,4 +1,4 @@
-package harness
+package remote
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/capstan-dev/capstan/harness/internal/load"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/agent"
 )
@@ -31,8 +32,8 @@ func TestErrorsOfOtherPodsProveTheSame(t *testing.T) {
 		var here, there history.Event
 		here.Explain(err)
 		there.Explain(toRemote(err))
-		if here.Err != there.Err || here.Refusal != there.Refusal || outcome(err) != outcome(toRemote(err)) {
-			t.Errorf("%v became %v with %+v", err, outcome(toRemote(err)), there)
+		if here.Err != there.Err || here.Refusal != there.Refusal || load.Outcome(err) != load.Outcome(toRemote(err)) {
+			t.Errorf("%v became %v with %+v", err, load.Outcome(toRemote(err)), there)
 		}
 	}
 }

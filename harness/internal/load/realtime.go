@@ -1,4 +1,4 @@
-package harness
+package load
 
 import (
 	"context"
@@ -17,6 +17,14 @@ type realTime struct {
 // RealTime returns a runtime that uses goroutines and the monotonic clock.
 func RealTime() cluster.Runtime {
 	return &realTime{start: time.Now(), wake: make(chan struct{}, 1)}
+}
+
+// RuntimeOf returns the cluster's own runtime, or real time if it has none.
+func RuntimeOf(c *cluster.Cluster) cluster.Runtime {
+	if c.Runtime != nil {
+		return c.Runtime
+	}
+	return RealTime()
 }
 
 func (r *realTime) Now() time.Duration { return time.Since(r.start) }

@@ -1,4 +1,4 @@
-package harness
+package stall
 
 import (
 	"fmt"
@@ -11,10 +11,10 @@ import (
 	"github.com/capstan-dev/capstan/plan"
 )
 
-// machineLoad measures how busy the machines of a run are. On a busy machine, the
+// meter measures how busy the machines of a run are. On a busy machine, the
 // measured times become a part of every latency.
-type machineLoad struct {
-	read func() schedstat
+type meter struct {
+	read func() Schedstat
 	echo func() time.Duration
 	stop chan struct{}
 	done sync.WaitGroup
@@ -22,12 +22,12 @@ type machineLoad struct {
 	processorWait, echoTime []float64
 }
 
-// watchMachineLoad measures until end is called, which adds the result to a run's
+// Measure measures until end is called, which adds the result to a run's
 // info. echo is cluster.Cluster.EchoTime, and `read` asks the process that makes the
 // calls. If the operating system does not tell how long threads wait, the result has no
 // such times.
-func watchMachineLoad(echo func() time.Duration, read func() schedstat) (end func(*plan.Info)) {
-	w := &machineLoad{read: read, echo: echo, stop: make(chan struct{})}
+func Measure(echo func() time.Duration, read func() Schedstat) (end func(*plan.Info)) {
+	w := &meter{read: read, echo: echo, stop: make(chan struct{})}
 	w.done.Go(w.measure)
 	return func(info *plan.Info) {
 		close(w.stop)
@@ -36,7 +36,7 @@ func watchMachineLoad(echo func() time.Duration, read func() schedstat) (end fun
 	}
 }
 
-func (w *machineLoad) measure() {
+func (w *meter) measure() {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	before := w.read()
@@ -49,7 +49,7 @@ func (w *machineLoad) measure() {
 			return
 		case <-tick.C:
 		}
-		if before.ran > 0 {
+		if before.Ran > 0 {
 			now := w.read()
 			w.processorWait = append(w.processorWait, now.share(before))
 			before = now
@@ -60,23 +60,24 @@ func (w *machineLoad) measure() {
 	}
 }
 
-// schedstat holds how long threads ran, and how long they waited for a processor.
-type schedstat struct{ ran, waited time.Duration }
+// Schedstat holds how long threads ran, and how long they waited for a processor.
+type Schedstat struct{ Ran, Waited time.Duration }
 
 // share returns the part of the time since `before` in which the threads waited,
 // of the time in which they ran or waited. The result is between 0 and 1.
-func (s schedstat) share(before schedstat) float64 {
-	ran, waited := max(0, s.ran-before.ran), max(0, s.waited-before.waited) // a thread that ended takes its times with it
+func (s Schedstat) share(before Schedstat) float64 {
+	ran, waited := max(0, s.Ran-before.Ran), max(0, s.Waited-before.Waited) // a thread that ended takes its times with it
 	if ran+waited < time.Millisecond {
 		return 0
 	}
 	return math.Round(100*float64(waited)/float64(ran+waited)) / 100
 }
 
-func ownSchedstat() schedstat { return readSchedstat("/proc/self/task") }
+// OwnSchedstat returns the times of this process.
+func OwnSchedstat() Schedstat { return readSchedstat("/proc/self/task") }
 
 // readSchedstat takes the folder of a process's threads in /proc.
-func readSchedstat(tasks string) (sum schedstat) {
+func readSchedstat(tasks string) (sum Schedstat) {
 	files, _ := filepath.Glob(filepath.Join(tasks, "*", "schedstat")) // the pattern is valid
 	for _, f := range files {
 		b, err := os.ReadFile(f)
@@ -85,7 +86,7 @@ func readSchedstat(tasks string) (sum schedstat) {
 		}
 		var ran, waited time.Duration
 		if _, err := fmt.Sscan(string(b), &ran, &waited); err == nil {
-			sum.ran, sum.waited = sum.ran+ran, sum.waited+waited
+			sum.Ran, sum.Waited = sum.Ran+ran, sum.Waited+waited
 		}
 	}
 	return sum

@@ -1,4 +1,4 @@
-package harness
+package remote
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capstan-dev/capstan/harness/internal/load"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/agent"
 	"github.com/capstan-dev/capstan/internal/task"
@@ -117,12 +118,12 @@ func (o otherPods) lost() error {
 }
 
 // share spreads the workers of each node over this pod and the others.
-func (o otherPods) share(l *Loop, addresses func() map[string]netip.Addr) {
-	open, bind := l.Open, l.Bind
-	l.Open = func(ctx context.Context, node string, process int) (io.Closer, error) {
-		worker := process % l.Concurrency
-		at := (worker/len(l.Nodes) + worker%len(l.Nodes)) % (1 + len(o))
-		if l.Concurrency < len(l.Nodes)*(1+len(o)) { // too few for that, but each pod must get one
+func (o otherPods) share(s load.Setup, addresses func() map[string]netip.Addr) load.Setup {
+	open, bind, workers, nodes := s.Open, s.Bind, s.Plan.Concurrency, len(s.Nodes)
+	s.Open = func(ctx context.Context, node string, process int) (io.Closer, error) {
+		worker := process % workers
+		at := (worker/nodes + worker%nodes) % (1 + len(o))
+		if workers < nodes*(1+len(o)) { // too few for that, but each pod must get one
 			at = worker % (1 + len(o))
 		}
 		if at == 0 {
@@ -133,12 +134,13 @@ func (o otherPods) share(l *Loop, addresses func() map[string]netip.Addr) {
 		c.id = answer.Conn
 		return c, err
 	}
-	l.Bind = func(conn io.Closer) (workloads.Client, error) {
+	s.Bind = func(conn io.Closer) (workloads.Client, error) {
 		if c, ok := conn.(*remoteConn); ok {
 			return c, nil
 		}
 		return bind(conn)
 	}
+	return s
 }
 
 // remoteConn is a connection and its client in another pod.
@@ -197,7 +199,7 @@ func (a *podAgent) listen(ctx context.Context, at netip.AddrPort, token string) 
 				if _, err := io.ReadFull(conn, got); err == nil && subtle.ConstantTimeCompare(got, []byte(token)) == 1 {
 					l.Close()
 					// The first pod notices the end, and reports it.
-					_ = agent.Serve(conn, conn, agent.Config{Parts: []agent.Part{&callServer{a: a, clients: map[int64]*client{}}}, Log: io.Discard})
+					_ = agent.Serve(conn, conn, agent.Config{Parts: []agent.Part{&callServer{a: a, clients: map[int64]*load.Conn{}}}, Log: io.Discard})
 				}
 			}()
 		}
@@ -211,7 +213,7 @@ type callServer struct {
 
 	mu      sync.Mutex
 	opened  int64
-	clients map[int64]*client
+	clients map[int64]*load.Conn
 }
 
 // Verbs implements agent.Part.
@@ -229,18 +231,18 @@ func (s *callServer) open(ctx context.Context, c remoteCall) (remoteAnswer, erro
 	ctx, cancel := context.WithTimeout(ctx, c.Limit)
 	defer cancel()
 	s.a.setAddresses(c.Addresses)
-	conn, err := s.a.config.System.Open(ctx, c.Node, c.Process)
+	conn, err := s.a.setup.Open(ctx, c.Node, c.Process)
 	if err != nil {
 		return remoteAnswer{Err: toRemote(err)}, nil
 	}
-	bound, err := clientsOf(s.a.config.Workload)(conn)
+	bound, err := load.Bind(conn, s.a.setup.Bind)
 	if err != nil {
-		return remoteAnswer{}, errors.Join(err, conn.Close())
+		return remoteAnswer{}, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.opened++
-	s.clients[s.opened] = &client{conn, bound}
+	s.clients[s.opened] = bound
 	return remoteAnswer{Conn: s.opened}, nil
 }
 
@@ -250,8 +252,8 @@ func (s *callServer) invoke(ctx context.Context, c remoteCall) (remoteAnswer, er
 	s.mu.Lock()
 	cl := s.clients[c.Conn]
 	s.mu.Unlock()
-	value, err := cl.invoke(ctx, gen.Op{F: c.F, Value: c.Value})
-	return remoteAnswer{Value: value, Err: toRemote(err), Broken: cl.isBroken()}, nil
+	value, err := cl.Invoke(ctx, gen.Op{F: c.F, Value: c.Value})
+	return remoteAnswer{Value: value, Err: toRemote(err), Broken: cl.IsBroken()}, nil
 }
 
 func (s *callServer) close(_ context.Context, c remoteCall) (remoteAnswer, error) {
@@ -259,5 +261,5 @@ func (s *callServer) close(_ context.Context, c remoteCall) (remoteAnswer, error
 	cl := s.clients[c.Conn]
 	delete(s.clients, c.Conn)
 	s.mu.Unlock()
-	return remoteAnswer{}, cl.conn.Close()
+	return remoteAnswer{}, cl.Close()
 }

@@ -1,12 +1,10 @@
-package harness
+package remote
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -14,35 +12,47 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/harness/internal/load"
+	"github.com/capstan-dev/capstan/harness/internal/stall"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/agent"
 	"github.com/capstan-dev/capstan/internal/clientpod"
 	"github.com/capstan-dev/capstan/internal/task"
 	"github.com/capstan-dev/capstan/plan"
+	"github.com/capstan-dev/capstan/targets"
+	"github.com/capstan-dev/capstan/workloads"
 )
 
 // maxUnfetched is how many bytes of events may wait for the harness before no more
 // operations start.
 const maxUnfetched = 16 << 20
 
-// ServeClients makes the calls of a run on Kubernetes, in a pod near the nodes.
-// It answers the requests of the harness until the input ends.
-func (c Catalog) ServeClients(in io.Reader, out, log io.Writer) error {
-	return c.serveClients(RealTime(), in, out, log)
+// Resolve finds the target and the workload of a plan, as the harness did.
+type Resolve func(plan.Plan) (Resolved, error)
+
+// Resolved is a plan with all its defaults, and what it names.
+type Resolved struct {
+	Plan     plan.Plan
+	Target   targets.Target
+	Spec     targets.Spec
+	Workload workloads.Workload
 }
 
-func (c Catalog) serveClients(rt cluster.Runtime, in io.Reader, out, log io.Writer) error {
-	return agent.Serve(in, out, agent.Config{Parts: []agent.Part{&podAgent{catalog: c, rt: rt}}, Log: log})
+// Serve is the program in a pod. It answers the requests of Clients until the input ends.
+func Serve(resolve Resolve, rt cluster.Runtime, in io.Reader, out, log io.Writer) error {
+	return agent.Serve(in, out, agent.Config{Parts: []agent.Part{&podAgent{resolve: resolve, rt: rt}}, Log: log})
 }
 
 // podAgent is the program in a pod of the clients. Its exchanges do not overlap.
 type podAgent struct {
-	catalog Catalog
+	resolve Resolve
 	rt      cluster.Runtime
 	folder  string
-	config  Config
+	setup   load.Setup
 	others  otherPods
-	clients *localClients // nil until the first exchange
+	// These are nil until the first exchange.
+	timeline *load.Timeline
+	clients  *load.Local
 
 	drive        int // the number of the latest one
 	stop, cancel context.CancelFunc
@@ -60,9 +70,9 @@ type podAgent struct {
 func (a *podAgent) Verbs() map[string]agent.Verb {
 	return map[string]agent.Verb{
 		verbSetUp: agent.Handle(a.setUp), verbExchange: agent.Handle(a.exchange),
-		verbSchedule: agent.Handle(func(context.Context, agent.None) ([2]time.Duration, error) {
-			s := ownSchedstat()
-			return [2]time.Duration{s.ran, s.waited}, nil
+		verbSchedstat: agent.Handle(func(context.Context, agent.None) ([2]time.Duration, error) {
+			s := stall.OwnSchedstat()
+			return [2]time.Duration{s.Ran, s.Waited}, nil
 		}),
 	}
 }
@@ -74,7 +84,7 @@ func (*podAgent) Heal() error { return nil }
 func (a *podAgent) Close() error {
 	a.driving.Wait()
 	if a.clients != nil {
-		a.clients.loop.Close()
+		a.clients.Close()
 	}
 	return os.RemoveAll(a.folder)
 }
@@ -85,11 +95,12 @@ func (a *podAgent) setUp(ctx context.Context, s podSetup) (listening netip.AddrP
 		return listening, fmt.Errorf("the image of the agents has %s, and this is %s; `capstan images agent` builds the image of a capstan", own, s.Program)
 	}
 	a.setAddresses(s.Addresses)
-	a.config, err = a.takeOver(ctx, s)
+	sys, err := a.takeOver(ctx, s)
 	if err != nil {
 		return listening, err
 	}
-	if err := a.tryConnection(ctx); err != nil {
+	// The connections may need something that only the machine of the harness has.
+	if err := load.TryConnection(ctx, a.rt, sys); err != nil {
 		return listening, err
 	}
 	if s.Listen.IsValid() {
@@ -100,14 +111,14 @@ func (a *podAgent) setUp(ctx context.Context, s podSetup) (listening netip.AddrP
 }
 
 // takeOver builds the system and the workload from the plan, as the harness did.
-func (a *podAgent) takeOver(ctx context.Context, s podSetup) (c Config, err error) {
+func (a *podAgent) takeOver(ctx context.Context, s podSetup) (sys targets.System, err error) {
 	inMemory := "/dev/shm" // every pod has it
-	if !exists(inMemory) {
+	if _, err := os.Stat(inMemory); err != nil {
 		inMemory = os.TempDir()
 	}
 	a.folder, err = os.MkdirTemp(inMemory, "capstan")
 	if err != nil {
-		return c, err
+		return nil, err
 	}
 	p, err := plan.Parse("plan.yaml", s.Plan, plan.Default())
 	if err == nil && plan.IsFileName(p.Target) {
@@ -120,29 +131,23 @@ func (a *podAgent) takeOver(ctx context.Context, s podSetup) (c Config, err erro
 		err = os.WriteFile(file, s.File, 0o600)
 	}
 	if err != nil {
-		return c, err
+		return nil, err
 	}
-	e, err := a.catalog.Resolve(p)
+	e, err := a.resolve(p)
 	if err != nil {
-		return c, err
+		return nil, err
 	}
-	spec := e.Spec("", slog.New(slog.DiscardHandler))
-	spec.Place, spec.Handover = s.Place, &clientpod.Handover{Nodes: s.Nodes, Serving: s.Serving, State: s.State, Folder: a.folder, IP: func(node string) netip.Addr { return a.addressesNow()[node] }}
-	sys, err := e.Target.Start(ctx, spec)
-	return Config{Plan: e.Plan, System: sys, Workload: e.Workload, Journal: a}, err
-}
-
-// tryConnection finds out whether the connections need anything that only the
-// machine of the harness has.
-func (a *podAgent) tryConnection(ctx context.Context) (first error) {
-	for i, node := range a.config.System.Cluster().ServingNodes() {
-		err := attempts{a.rt, a.config.System, func(context.Context, io.Closer) error { return nil }}.prepareOn(ctx, node, preparer+i)
-		if err == nil {
-			return nil
-		}
-		first = cmp.Or(first, fmt.Errorf("%s: %w", node, err))
+	e.Spec.Place = s.Place
+	e.Spec.Handover = &clientpod.Handover{
+		Nodes: s.Nodes, Serving: s.Serving, State: s.State, Folder: a.folder,
+		IP: func(node string) netip.Addr { return a.addressesNow()[node] },
 	}
-	return first
+	sys, err = e.Target.Start(ctx, e.Spec)
+	if err != nil {
+		return nil, err
+	}
+	a.setup = load.NewSetup(e.Plan, sys, e.Workload)
+	return sys, nil
 }
 
 func (a *podAgent) setAddresses(all map[string]netip.Addr) {
@@ -162,7 +167,7 @@ func (a *podAgent) exchange(ctx context.Context, o podOrders) (r podReport, err 
 		a.startLoop(ctx)
 	}
 	a.setAddresses(o.Addresses)
-	a.clients.loop.faults.Store(o.Faults)
+	a.timeline.Faults.Store(o.Faults)
 	a.obey(ctx, o.Drive)
 	a.mu.Lock()
 	events := a.events
@@ -172,20 +177,18 @@ func (a *podAgent) exchange(ctx context.Context, o podOrders) (r podReport, err 
 	if lost := a.others.lost(); lost != nil {
 		r.Lost = lost.Error()
 	}
-	r.Now = a.clients.loop.Now()
+	r.Now = a.timeline.Now()
 	r.Events, err = encodeEvents(events)
 	return r, err
 }
 
 func (a *podAgent) startLoop(ctx context.Context) {
-	loop := newLoop(a.config, a.rt)
-	a.others.share(loop, a.addressesNow)
-	loop.Start()
-	a.clients = newLocalClients(a.config, loop)
-	go watchPauses(ctx, realClocks{time.Now()}, func(p pause) {
+	a.timeline = load.NewTimeline(a.rt, a, nil, nil)
+	a.clients = load.NewLocal(a.others.share(a.setup, a.addressesNow), a.timeline)
+	go stall.WatchPauses(ctx, func(p stall.Pause) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		a.pauses = append(a.pauses, [2]time.Duration{p.stopped, p.suspended})
+		a.pauses = append(a.pauses, [2]time.Duration{p.Stopped, p.Suspended})
 	})
 }
 
@@ -202,9 +205,9 @@ func (a *podAgent) obey(ctx context.Context, d podDrive) {
 			defer cancel()
 			// The only error would be one of Append.
 			if !d.Final {
-				_ = a.clients.runLoad(ctx, stop, d.Limit, func() bool { return a.awaitRoom(stop) && a.others.lost() == nil })
+				_ = a.clients.RunLoad(ctx, stop, d.Limit, func() bool { return a.awaitRoom(stop) && a.others.lost() == nil })
 			} else if stop.Err() == nil {
-				_ = a.clients.runFinal(stop, d.Limit, func() {})
+				_ = a.clients.RunFinal(stop, d.Limit, func() {})
 			}
 			a.mu.Lock()
 			defer a.mu.Unlock()

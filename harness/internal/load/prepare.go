@@ -1,6 +1,7 @@
-package harness
+package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,19 +28,13 @@ const (
 	preparer = 1 << 30
 )
 
-// Prepare creates the data that a workload needs before its first operation, if
-// the workload is a workloads.Preparer. Prepare tries one node after the other,
-// primaries first, until one of them accepts the data. Then Prepare waits until
-// the system is ready again. The history does not contain these calls.
+// Prepare lets a workloads.Preparer create its data on the first node that accepts it.
 func Prepare(ctx context.Context, sys targets.System, w workloads.Workload) error {
 	p, ok := w.(workloads.Preparer)
 	if !ok {
 		return nil
 	}
-	rt := sys.Cluster().Runtime
-	if rt == nil {
-		rt = RealTime()
-	}
+	rt := RuntimeOf(sys.Cluster())
 	a := attempts{rt: rt, sys: sys, prepare: p.Prepare}
 	limit, cancel := rt.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
@@ -62,6 +57,19 @@ func Prepare(ctx context.Context, sys targets.System, w workloads.Workload) erro
 		return fmt.Errorf("wait for the system after preparing workload %s: %w", w.Name(), err)
 	}
 	return rt.Sleep(ctx, prepareQuiet)
+}
+
+// TryConnection returns the error of the first node, if no node accepts a connection.
+func TryConnection(ctx context.Context, rt cluster.Runtime, sys targets.System) (first error) {
+	a := attempts{rt, sys, func(context.Context, io.Closer) error { return nil }}
+	for i, node := range sys.Cluster().ServingNodes() {
+		err := a.prepareOn(ctx, node, preparer+i)
+		if err == nil {
+			return nil
+		}
+		first = cmp.Or(first, fmt.Errorf("%s: %w", node, err))
+	}
+	return first
 }
 
 type attempts struct {

@@ -1,15 +1,16 @@
-package harness
+// Package load sends the operations of a workload to a system, and records each call.
+//
+// One task asks the generator for operations and gives them to the workers. A run in
+// the simulator uses the same code, but its cluster has a Runtime with virtual time.
+package load
 
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"runtime/debug"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/capstan-dev/capstan/checker/early"
@@ -27,6 +28,8 @@ import (
 // retires after a call with an unknown outcome, or when its worker moves to
 // another node. Then the worker continues as a new process with a new
 // connection. The number of the new process is the old number plus Concurrency.
+//
+// harness.Loop is an alias, so all that this type exports is promised to users.
 type Loop struct {
 	Runtime cluster.Runtime
 	// Nodes are the nodes that the workers connect to. See workerNodes.
@@ -47,34 +50,24 @@ type Loop struct {
 	// Judge, if set, judges the history while it grows.
 	Judge *early.Judge
 
-	base      time.Duration
+	timeline  *Timeline
 	workers   []worker
 	places    *workerNodes
-	faults    atomic.Int32 // faults that are active now
 	all, free []int
 	processes []int
 	inFlight  int
 
-	invoked, infos, oks atomic.Int64 // numbers of client events, for triggers and for extendRun
-
 	mu        sync.Mutex
 	delivered []*call
-	err       error
 }
 
 type worker struct {
 	call   *call
-	client *client
+	client *Conn
 	// slow is the number of attempts to connect that ran out of time while no
 	// fault was in force. Each of them makes the next attempt longer, until a
 	// connection opens within the time of a call.
 	slow int
-}
-
-// client is an open connection, and the client of the workload that uses it.
-type client struct {
-	conn io.Closer
-	workloads.Client
 }
 
 // call is one operation in progress. A call belongs to the worker's task until
@@ -85,7 +78,7 @@ type call struct {
 	worker  int
 	process int
 	node    string
-	client  *client
+	client  *Conn
 	due     time.Duration // when the loop stops waiting for the call
 	meant   time.Duration // when the call should have started, see gen.Step.Due
 	// refusing is true if the node refused most of its last calls.
@@ -115,7 +108,7 @@ const (
 // when the fault ends.
 func (l *Loop) connectTimeout(w *worker) time.Duration {
 	limit := l.OpTimeout
-	if l.faults.Load() == 0 {
+	if l.timeline.Faults.Load() == 0 {
 		for range min(w.slow, maxSlowConnect) {
 			limit *= connectFactor
 		}
@@ -125,10 +118,12 @@ func (l *Loop) connectTimeout(w *worker) time.Duration {
 
 // Start sets the clock of the history to zero. Call Start before all other
 // methods.
-func (l *Loop) Start() {
-	l.base = l.Runtime.Now()
+func (l *Loop) Start() { l.startOn(NewTimeline(l.Runtime, l.Journal, l.Judge, l.Watch)) }
+
+func (l *Loop) startOn(t *Timeline) {
+	l.timeline = t
 	l.workers = make([]worker, l.Concurrency)
-	l.places = newPlaces(l.Nodes, l.Concurrency, &l.faults)
+	l.places = newWorkerNodes(l.Nodes, l.Concurrency, &l.timeline.Faults)
 	for w := range l.Concurrency {
 		l.all = append(l.all, w)
 		l.free = append(l.free, w)
@@ -137,7 +132,7 @@ func (l *Loop) Start() {
 }
 
 // Now returns the time since Start.
-func (l *Loop) Now() time.Duration { return l.Runtime.Now() - l.base }
+func (l *Loop) Now() time.Duration { return l.timeline.Now() }
 
 // Drive performs the operations of src until src is done and no call is in
 // flight. When the context `stop` ends, Drive starts no more operations and
@@ -147,9 +142,9 @@ func (l *Loop) Drive(ctx, stop context.Context, src gen.Source) error {
 	done := false
 	for {
 		l.collectCalls(src)
-		done = done || stop.Err() != nil || ctx.Err() != nil || l.failed() != nil
+		done = done || stop.Err() != nil || ctx.Err() != nil || l.timeline.Err() != nil
 		if done && l.inFlight == 0 {
-			return l.failed()
+			return l.timeline.Err()
 		}
 		step, st := gen.Step{At: history.Forever}, gen.Wait
 		if !done {
@@ -175,7 +170,7 @@ func (l *Loop) waitForEvent(ctx, stop context.Context, at time.Duration) {
 		}
 	}
 	if at != history.Forever {
-		at += l.base
+		at += l.timeline.Origin
 	}
 	if stop.Err() != nil {
 		stop = context.WithoutCancel(ctx)
@@ -225,13 +220,13 @@ func (l *Loop) collectCalls(src gen.Source) {
 		case c.opening == 0: // the call did not need a new connection
 		case c.opening < l.OpTimeout:
 			w.slow = 0
-		case c.opening >= c.connect && l.faults.Load() == 0:
+		case c.opening >= c.connect && l.timeline.Faults.Load() == 0:
 			w.slow++
 		}
 		l.inFlight--
 		moves := l.places.recordOutcome(c.worker, &c.end)
 		if moves && w.client != nil {
-			w.client.close(l.Runtime)
+			w.client.closeLater(l.Runtime)
 			w.client = nil
 		}
 		if moves || c.end.Kind == history.Info {
@@ -270,11 +265,11 @@ func (l *Loop) performCall(ctx context.Context, c *call) {
 	opCtx, cancel := l.Runtime.WithTimeout(ctx, l.OpTimeout)
 	defer cancel()
 	if !l.begin(c, l.Now()) {
-		c.client.close(l.Runtime)
+		c.client.closeLater(l.Runtime)
 		return
 	}
-	value, err := c.client.invoke(opCtx, c.op)
-	kind := outcome(err)
+	value, err := c.client.Invoke(opCtx, c.op)
+	kind := Outcome(err)
 	if value == nil || kind == history.Info {
 		value = c.op.Value
 	}
@@ -282,15 +277,15 @@ func (l *Loop) performCall(ctx context.Context, c *call) {
 	if c.refusing && kind == history.Fail {
 		_ = l.Runtime.Sleep(ctx, min(l.Rest, l.OpTimeout)) // waking up early does no harm
 	}
-	if !ours || kind == history.Info || c.client.isBroken() {
-		c.client.close(l.Runtime)
+	if !ours || kind == history.Info || c.client.IsBroken() {
+		c.client.closeLater(l.Runtime)
 		c.client = nil
 	}
 	l.deliver(c)
 }
 
 // open connects a worker. If the driver panics, open returns an error.
-func (l *Loop) open(ctx context.Context, c *call) (cl *client, err error) {
+func (l *Loop) open(ctx context.Context, c *call) (cl *Conn, err error) {
 	ctx, cancel := l.Runtime.WithTimeout(ctx, c.connect)
 	defer cancel()
 	defer func() {
@@ -302,44 +297,7 @@ func (l *Loop) open(ctx context.Context, c *call) (cl *client, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w to %s: %w", history.ErrNotConnected, c.node, err)
 	}
-	bound, err := l.Bind(conn)
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("bind workload: %w", err), conn.Close())
-	}
-	return &client{conn, bound}, nil
-}
-
-// outcome returns the kind of a completion. outcome returns Fail only if the
-// error proves that the call had no effect.
-func outcome(err error) history.Kind {
-	switch {
-	case err == nil:
-		return history.OK
-	case errors.Is(err, history.ErrNotApplied):
-		return history.Fail
-	}
-	return history.Info
-}
-
-func (c *client) invoke(ctx context.Context, op gen.Op) (v json.RawMessage, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("client panicked: %v\n%s", p, debug.Stack())
-		}
-	}()
-	return c.Invoke(ctx, op)
-}
-
-// isBroken returns true if the connection reports that it can no longer be
-// used.
-func (c *client) isBroken() bool {
-	b, ok := c.conn.(interface{ Closed() bool })
-	return ok && b.Closed()
-}
-
-// close closes the connection in a separate task, because closing may block.
-func (c *client) close(rt cluster.Runtime) {
-	rt.Go(func() { _ = c.conn.Close() }) // nothing to be done about an error
+	return Bind(conn, l.Bind)
 }
 
 // begin records the invocation, unless the call was already abandoned.
@@ -352,7 +310,7 @@ func (l *Loop) begin(c *call, at time.Duration) bool {
 	c.invoked = true
 	e := c.event(at, history.Invoke)
 	e.Due = c.meant
-	l.record(e)
+	l.timeline.Record(e)
 	return true
 }
 
@@ -371,7 +329,7 @@ func (l *Loop) completeCall(c *call, kind history.Kind, value json.RawMessage, e
 	if err != nil {
 		c.end.Explain(err)
 	}
-	l.record(c.end)
+	l.timeline.Record(c.end)
 	return true
 }
 
@@ -381,12 +339,12 @@ func (l *Loop) abandonCall(c *call) {
 	c.mu.Lock()
 	if !c.completed {
 		if !c.invoked {
-			l.record(c.event(c.began, history.Invoke))
+			l.timeline.Record(c.event(c.began, history.Invoke))
 		}
 		c.completed = true
 		c.end = c.event(l.Now(), history.Info)
 		c.end.Err = "the client did not return at its deadline"
-		l.record(c.end)
+		l.timeline.Record(c.end)
 	}
 	c.mu.Unlock()
 	// The task of the abandoned call keeps the old record. The loop continues
@@ -400,36 +358,6 @@ func (c *call) event(at time.Duration, kind history.Kind) history.Event {
 	return history.Event{Time: at, Process: c.process, Kind: kind, F: c.op.F, Node: c.node, Value: c.op.Value}
 }
 
-func (l *Loop) record(e history.Event) {
-	switch {
-	case e.Process == history.Nemesis:
-	case e.Kind == history.Invoke:
-		l.invoked.Add(1)
-	case e.Kind == history.Info:
-		l.infos.Add(1)
-	case e.Kind == history.OK:
-		l.oks.Add(1)
-	}
-	if err := l.Journal.Append(e); err != nil {
-		l.mu.Lock()
-		l.err = errors.Join(l.err, fmt.Errorf("record event: %w", err))
-		l.mu.Unlock()
-		l.Runtime.Wake()
-	}
-	if l.Judge != nil {
-		l.Judge.Add(e)
-	}
-	if l.Watch != nil {
-		l.Watch(e)
-	}
-}
-
-func (l *Loop) failed() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.err
-}
-
 // Reconnect sends every worker back to its home node, and makes it open a new
 // connection for its next call. Otherwise an idle worker would not notice that
 // the server of its connection had died. No call may be in flight.
@@ -439,7 +367,7 @@ func (l *Loop) Reconnect() {
 	}
 	for i := range l.workers {
 		if w := &l.workers[i]; w.call == nil && w.client != nil {
-			w.client.close(l.Runtime)
+			w.client.closeLater(l.Runtime)
 			w.client = nil
 		}
 	}
@@ -449,7 +377,7 @@ func (l *Loop) Reconnect() {
 func (l *Loop) Close() {
 	for i := range l.workers {
 		if cl := l.workers[i].client; cl != nil {
-			_ = cl.conn.Close() // the run is over, nobody waits for the answer
+			_ = cl.Close() // the run is over, nobody waits for the answer
 			l.workers[i].client = nil
 		}
 	}

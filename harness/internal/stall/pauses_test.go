@@ -1,4 +1,4 @@
-package harness
+package stall
 
 import (
 	"context"
@@ -30,9 +30,9 @@ func TestWatchPauses(t *testing.T) {
 		{3000 * ms, 3050 * ms},   // somebody stopped the process
 		{3100 * ms, 603150 * ms}, // the lid was closed for ten minutes
 	}}
-	var seen []pause
-	watchPauses(t.Context(), c, func(p pause) { seen = append(seen, p) })
-	if want := []pause{{stopped: 1900 * ms}, {suspended: 600000 * ms}}; !slices.Equal(seen, want) {
+	var seen []Pause
+	watchPauses(t.Context(), c, func(p Pause) { seen = append(seen, p) })
+	if want := []Pause{{Stopped: 1900 * ms}, {Suspended: 600000 * ms}}; !slices.Equal(seen, want) {
 		t.Errorf("got %v, want %v", seen, want)
 	}
 }

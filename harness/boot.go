@@ -1,0 +1,134 @@
+package harness
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/internal/output"
+	"github.com/capstan-dev/capstan/nemesis"
+	"github.com/capstan-dev/capstan/plan"
+	"github.com/capstan-dev/capstan/targets"
+)
+
+// closeTimeout limits the time for removing a cluster.
+const closeTimeout = 2 * time.Minute
+
+// borrowed returns which containers were running before the run, or an empty text.
+func borrowed(sys targets.System) string {
+	if b, ok := sys.(targets.Borrowed); ok {
+		return b.Borrowed()
+	}
+	return ""
+}
+
+// preflight waits until the system is ready. Then preflight checks that every
+// fault can be injected, and that test packets arrive on every link.
+func preflight(ctx context.Context, s Experiment, sys targets.System) error {
+	if err := sys.Ready(ctx); err != nil {
+		return fmt.Errorf("%s is not ready: %w", s.Plan.Target, err)
+	}
+	cl := sys.Cluster()
+	for _, step := range s.Schedule {
+		if err := step.Fault.Applicable(cl); err != nil {
+			return withCause(BadPlan, fmt.Errorf("fault %s is not applicable to %s: %w", step.Fault.Name(), s.Plan.Target, err))
+		}
+		if step.On.Event == plan.LeaderChange && cl.Primaries == nil {
+			return withCause(BadPlan, fmt.Errorf("fault %s waits for %s, and %s does not say which node is primary", step.Fault.Name(), step.On, s.Plan.Target))
+		}
+	}
+	if cl.Prepare != nil && slices.ContainsFunc(s.Schedule, needsPreparing) {
+		_ = cl.Prepare(ctx) // the fault tries again, and reports the error as its own
+	}
+	if cl.Net == nil {
+		return nil
+	}
+	reach, err := cl.Net.Probe(ctx)
+	if err != nil {
+		return fmt.Errorf("probe the network before the run: %w", err)
+	}
+	for _, l := range cluster.Links(cl.Nodes) {
+		if arrived, measured := reach[l]; measured && !arrived {
+			return fmt.Errorf("network is not whole before the run: no canary came from %s to %s", l.From, l.To)
+		}
+	}
+	return nil
+}
+
+func needsPreparing(step nemesis.Step) bool {
+	return slices.ContainsFunc(append(targets.ClockFaults(), "suspend", "cpu", "memory"), func(kind string) bool { return strings.Contains(step.Fault.Name(), kind) })
+}
+
+// bootError adds the cause to an error that occurred while the cluster started.
+func (r *running) bootError(err error) error {
+	var known *Error
+	switch {
+	case r.Stop.Err() != nil:
+		r.log.Info("the start was interrupted", "error", err)
+		return withCause(Interrupted, errors.New("interrupted while the cluster was starting"))
+	case errors.As(err, &known):
+		return err
+	case errors.Is(err, output.ErrForeign):
+		return withCause(BadData, err)
+	}
+	return withCause(Environment, err)
+}
+
+// startCluster returns the cluster of an earlier run if this run can use it.
+// Otherwise startCluster starts a new cluster.
+func (r *running) startCluster(ctx context.Context) (sys targets.System, isNew bool, err error) {
+	sys, err = r.Reuse.takeCluster(ctx, r.Experiment)
+	if err != nil {
+		return nil, false, err
+	}
+	if sys != nil {
+		r.phase("using the cluster of an earlier run, without its data")
+		return sys, false, nil
+	}
+	spec := r.Spec(filepath.Base(string(r.dir)), ForwardSteps(r.log, r.step))
+	spec.Keep = r.KeepCluster
+	if spec.OnKubernetes {
+		r.place = targets.PlaceName()
+		spec.Place = r.place
+	}
+	if r.Topology.External && r.Guard != nil {
+		spec.Place = targets.PlaceName()
+		release, err := r.Guard(r.Target, spec)
+		if err != nil {
+			return nil, false, err
+		}
+		r.release = release
+	}
+	sys, err = r.Target.Start(ctx, spec)
+	return sys, true, err
+}
+
+// takeDown collects the logs and removes the cluster. If the next run can use the cluster, takeDown
+// keeps it. takeDown also works after a signal.
+func (r *running) takeDown(sys targets.System, asBefore bool) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), closeTimeout)
+	defer cancel()
+	if err := sys.Logs(ctx, r.dir.Nodes()); err != nil {
+		r.warn("collect node logs: %v", err)
+	}
+	if r.Topology.External { // only the data of the run is removed
+		return withCause(Environment, sys.Close(ctx))
+	}
+	if asBefore && r.Reuse.hasCluster() {
+		return nil
+	}
+	r.Reuse.forgetCluster()
+	if what := borrowed(sys); what != "" {
+		r.phase("leaving %s running", what)
+	} else if r.KeepCluster {
+		r.phase("leaving the cluster running (--keep); remove it with `capstan clean`")
+	} else {
+		r.phase("taking the cluster down")
+	}
+	return closeSystem(ctx, sys)
+}
