@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
@@ -18,6 +19,51 @@ import (
 
 // closeTimeout limits the time for removing a cluster.
 const closeTimeout = 2 * time.Minute
+
+// boot starts the system, and prepares it for the first operation. Even after an error,
+// there may be something to take down.
+func (r *running) boot(ctx context.Context) error {
+	r.announceStart()
+	sys, isNew, err := r.startCluster(ctx)
+	r.system = sys
+	if what := borrowed(sys); what != "" {
+		r.phase("%s is running already, so this run uses its containers as they are", what)
+	}
+	if err != nil {
+		return err
+	}
+	r.step("waiting until all nodes are ready")
+	if err := preflight(ctx, r.Experiment, sys); err != nil {
+		return err
+	}
+	r.step("preparing the workload")
+	if err := Prepare(ctx, sys, r.Workload); err != nil {
+		return err
+	}
+	r.pods, err = r.placeClients(ctx, sys)
+	if err != nil {
+		return err
+	}
+	if n, ok := sys.(interface{ Notice() string }); ok && n.Notice() != "" { // what the user should know about a system
+		r.phase("%s", n.Notice())
+	}
+	if isNew {
+		r.Reuse.keepCluster(ctx, r.Experiment, sys)
+	}
+	return nil
+}
+
+func (r *running) announceStart() {
+	verb, limits := "starting", ""
+	if r.Topology.External {
+		verb, limits = "connecting to", "; somebody else runs it, so faults can only cut off its clients"
+	}
+	what := r.Plan.Target + " with " + humanize.Count(r.Plan.Nodes, "node")
+	if r.Topology.Pods {
+		verb, what = "attaching to", "the pods of "+r.Plan.Target
+	}
+	r.phase("%s %s, seed %d%s", verb, what, r.Plan.Seed, limits)
+}
 
 // borrowed returns which containers were running before the run, or an empty text.
 func borrowed(sys targets.System) string {
@@ -110,7 +156,14 @@ func (r *running) startCluster(ctx context.Context) (sys targets.System, isNew b
 
 // takeDown collects the logs and removes the cluster. If the next run can use the cluster, takeDown
 // keeps it. takeDown also works after a signal.
-func (r *running) takeDown(sys targets.System, asBefore bool) error {
+func (r *running) takeDown() error {
+	if r.pods != nil {
+		r.pods.Close()
+	}
+	sys := r.system
+	if sys == nil {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), closeTimeout)
 	defer cancel()
 	if err := sys.Logs(ctx, r.dir.Nodes()); err != nil {
@@ -119,7 +172,7 @@ func (r *running) takeDown(sys targets.System, asBefore bool) error {
 	if r.Topology.External { // only the data of the run is removed
 		return withCause(Environment, sys.Close(ctx))
 	}
-	if asBefore && r.Reuse.hasCluster() {
+	if r.reusable && r.Reuse.hasCluster() {
 		return nil
 	}
 	r.Reuse.forgetCluster()

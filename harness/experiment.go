@@ -20,7 +20,6 @@ import (
 	"github.com/capstan-dev/capstan/harness/internal/remote"
 	"github.com/capstan-dev/capstan/harness/internal/stall"
 	"github.com/capstan-dev/capstan/history"
-	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
@@ -132,6 +131,11 @@ type running struct {
 	ctx context.Context
 	dir plan.Dir
 	log *slog.Logger
+	// system is nil until the target has returned one. pods is nil if the clients run here.
+	system targets.System
+	pods   *remote.Clients
+	// reusable is true if the run has left the cluster as it was.
+	reusable bool
 	// versions contains the versions that the running system reports.
 	versions map[string]string
 	// place is the name of the place for the run's data, if other processes must know it.
@@ -212,94 +216,70 @@ func makeFolder(dir string, private bool) error {
 // After the first operation, recordRun keeps the history even if something fails.
 func (r *running) recordRun() (err error) {
 	began := time.Now()
-	info := plan.Info{Capstan: r.Version, Command: r.Command, Started: began.UTC(), StopAtFirst: r.StopAtFirst, DefaultLevel: defaultLevels(r.Topology)}
-	verb, limits := "starting", ""
-	if r.Topology.External {
-		verb, limits = "connecting to", "; somebody else runs it, so faults can only cut off its clients"
-	}
-	what := r.Plan.Target + " with " + humanize.Count(r.Plan.Nodes, "node")
-	if r.Topology.Pods {
-		verb, what = "attaching to", "the pods of "+r.Plan.Target
-	}
-	r.phase("%s %s, seed %d%s", verb, what, r.Plan.Seed, limits)
-	boot, cancel := context.WithTimeoutCause(r.Stop, r.Plan.BootTimeout, fmt.Errorf("the boot-timeout of %v is over", r.Plan.BootTimeout))
+	booting, cancel := context.WithTimeoutCause(r.Stop, r.Plan.BootTimeout, fmt.Errorf("the boot-timeout of %v is over", r.Plan.BootTimeout))
 	defer cancel()
-	sys, isNew, err := r.startCluster(boot)
-	asBefore := false // true if another run can use the cluster
-	if sys != nil {
-		defer func() { err = errors.Join(err, r.takeDown(sys, asBefore)) }()
-	}
-	if what := borrowed(sys); what != "" {
-		r.phase("%s is running already, so this run uses its containers as they are", what)
-	}
-	if err == nil {
-		r.step("waiting until all nodes are ready")
-		err = preflight(boot, r.Experiment, sys)
-	}
-	if err == nil {
-		r.step("preparing the workload")
-		err = Prepare(boot, sys, r.Workload)
-	}
-	var pods *remote.Clients
-	if err == nil {
-		pods, err = r.placeClients(boot, sys)
-	}
-	var clients record.Remote
-	if pods != nil {
-		defer pods.Close()
-		clients = pods
-	}
-	if err != nil {
+	defer func() { err = errors.Join(err, r.takeDown()) }()
+	if err := r.boot(booting); err != nil {
 		return r.bootError(err)
 	}
-	if n, ok := sys.(interface{ Notice() string }); ok && n.Notice() != "" { // what the user should know about a system
-		r.phase("%s", n.Notice())
-	}
-	if isNew {
-		r.Reuse.keepCluster(boot, r.Experiment, sys)
-	}
-	info.Boot = time.Since(began)
-	cl := sys.Cluster()
-	info.Virtual, info.Nodes = cl.Runtime != nil, cl.Nodes
-	r.versions = sys.Versions()
-	info.Versions = r.versions
-	info.Relayed = cl.ClientPods != nil && pods == nil
-
+	info := r.describeStart(began)
 	journal, err := history.Create(r.dir.History())
 	if err != nil {
 		return withCause(BadData, fmt.Errorf("create journal: %w", err))
 	}
-	judge := r.earlyJudge(info.Virtual)
-	if r.StopAtFirst && judge == nil {
-		r.phase("only the final reads show the violations of workload %s, so the run goes on to its end", r.Workload.Name())
-	}
-	recordLoad := func(*plan.Info) {}
-	if pods != nil {
-		recordLoad = stall.Measure(cl.EchoTime, pods.Schedstat)
-	} else if !info.Virtual {
-		recordLoad = stall.Measure(cl.EchoTime, stall.OwnSchedstat)
-	}
-	out := record.Run(r.ctx, r.Stop, record.Config{
-		Plan: r.Plan, System: sys, Workload: r.Workload, Schedule: r.Schedule,
-		Journal: maskingJournal{journal, r.Plan.Endpoint}, Watch: r.event, Phase: func(s string) { r.phase("%s", s) },
-		Judge: judge, Found: r.reportViolation,
-		Short:      r.VerdictOnly && !info.Virtual, // the caller makes another run instead
-		FinalReads: r.claimedModel() == plan.Durable,
-		Boot:       info.Boot,
-		Removed:    !r.KeepCluster && !r.Topology.External && r.Reuse == nil && borrowed(sys) == "",
-		Remote:     clients,
-	})
-	recordLoad(&info)
-	recordValidPromise(&info, r.Experiment, sys, out.Unplanned)
-	asBefore = len(out.Problems) == 0 && leavesNoTraces(r.Experiment) && withdrawalReason(sys) == ""
+	out := r.recordHistory(journal, &info)
+	recordValidPromise(&info, r.Experiment, r.system, out.Unplanned)
+	r.reusable = len(out.Problems) == 0 && leavesNoTraces(r.Experiment) && withdrawalReason(r.system) == ""
 	if r.MeasureMemory {
-		info.Memory = measureMemory(r.ctx, cl)
+		info.Memory = measureMemory(r.ctx, r.system.Cluster())
 	}
 	if err := journal.Close(); err != nil {
 		out.AddProblem("%v", err)
 	}
-	info.Duration, info.Load, info.Interrupted, info.Stopped, info.Limit, info.Problems = out.Duration, out.Load, out.Interrupted, out.Stopped, out.Limit, out.Problems
-	info.Cut = out.Cut
+	return r.saveInfo(info, out)
+}
+
+// describeStart returns what is known about a run when its system is ready.
+func (r *running) describeStart(began time.Time) plan.Info {
+	cl := r.system.Cluster()
+	boot := time.Since(began)
+	r.versions = r.system.Versions()
+	return plan.Info{
+		Capstan: r.Version, Command: r.Command, Started: began.UTC(), Boot: boot,
+		StopAtFirst: r.StopAtFirst, DefaultLevel: defaultLevels(r.Topology),
+		Nodes: cl.Nodes, Versions: r.versions, Virtual: cl.Runtime != nil, Relayed: cl.ClientPods != nil && r.pods == nil,
+	}
+}
+
+// recordHistory runs the workload and the faults. It adds to info how busy the machines were.
+func (r *running) recordHistory(journal history.Recorder, info *plan.Info) record.Outcome {
+	c := record.Config{
+		Plan: r.Plan, System: r.system, Workload: r.Workload, Schedule: r.Schedule,
+		Journal: maskingJournal{journal, r.Plan.Endpoint}, Watch: r.event, Phase: func(s string) { r.phase("%s", s) },
+		Judge: r.earlyJudge(info.Virtual), Found: r.reportViolation,
+		Short:      r.VerdictOnly && !info.Virtual, // the caller makes another run instead
+		FinalReads: r.claimedModel() == plan.Durable,
+		Boot:       info.Boot,
+		Removed:    !r.KeepCluster && !r.Topology.External && r.Reuse == nil && borrowed(r.system) == "",
+	}
+	if r.StopAtFirst && c.Judge == nil {
+		r.phase("only the final reads show the violations of workload %s, so the run goes on to its end", r.Workload.Name())
+	}
+	schedstat := stall.OwnSchedstat
+	if r.pods != nil {
+		c.Remote, schedstat = r.pods, r.pods.Schedstat
+	}
+	if !info.Virtual {
+		finish := stall.Measure(r.system.Cluster().EchoTime, schedstat)
+		defer finish(info)
+	}
+	return record.Run(r.ctx, r.Stop, c)
+}
+
+func (r *running) saveInfo(info plan.Info, out record.Outcome) error {
+	info.Duration, info.Load = out.Duration, out.Load
+	info.Interrupted, info.Stopped, info.Limit = out.Interrupted, out.Stopped, out.Limit
+	info.Problems, info.Cut = out.Problems, out.Cut
 	info.Mask(r.Plan.Endpoint)
 	return withCause(BadData, r.dir.WriteInfo(info))
 }

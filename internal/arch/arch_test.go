@@ -96,7 +96,7 @@ var fences = map[string]struct{ folder, why string }{
 
 type pkg struct {
 	ImportPath, Dir, Doc, Name string
-	Imports                    []string
+	Imports, Deps              []string
 	TestImports, XTestImports  []string
 }
 
@@ -107,7 +107,7 @@ func folder(importPath string) string {
 
 func packages(t *testing.T) []pkg {
 	t.Helper()
-	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,Doc,Name,Imports,TestImports,XTestImports", module+"/...")
+	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,Doc,Name,Imports,Deps,TestImports,XTestImports", module+"/...")
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
@@ -184,6 +184,79 @@ func checkFence(t *testing.T, from, imp string) {
 		if strings.HasPrefix(imp, outside) && !slices.ContainsFunc(strings.Fields(f.folder), func(dir string) bool { return inside(from, dir) }) {
 			t.Errorf("%s imports %s; only %s may: %s", from, imp, f.folder, f.why)
 		}
+	}
+}
+
+// engines are the folders that run nodes, or reach them elsewhere.
+var engines = []string{"cluster/docker", "cluster/kubernetes", "cluster/external", "cluster/sim"}
+
+// TestWhatIsReached holds for indirect imports what TestLayers holds for direct ones.
+// A program that only judges a file, or runs the simulator, must not link Docker,
+// Kubernetes or a driver.
+func TestWhatIsReached(t *testing.T) {
+	all := packages(t)
+	byPath := map[string]pkg{}
+	for _, p := range all {
+		byPath[p.ImportPath] = p
+	}
+	for _, p := range all {
+		from := folder(p.ImportPath)
+		if p.isFormer() {
+			continue
+		}
+		for _, imp := range p.Imports {
+			for _, dep := range append([]string{imp}, byPath[imp].Deps...) {
+				if why := whyOutOfReach(from, dep); why != "" {
+					t.Errorf("%s reaches %s through %s; want %s", from, dep, imp, why)
+					break
+				}
+			}
+		}
+	}
+}
+
+// whyOutOfReach returns the rule by which a folder must not link a package, or "".
+func whyOutOfReach(from, dep string) string {
+	own := func(engine string) bool { return inside(from, engine) }
+	engine := slices.IndexFunc(engines, func(e string) bool { return inside(dep, module+"/"+e) })
+	if engine >= 0 && slices.ContainsFunc(engines, own) && !own(engines[engine]) {
+		return "the engines side by side"
+	}
+	if !needsNoEngine(from) {
+		return ""
+	}
+	if engine >= 0 {
+		return "no engine there"
+	}
+	for outside, f := range fences {
+		ofTargetOrEngine := strings.HasPrefix(f.folder, "targets/") || strings.HasPrefix(f.folder, "cluster/")
+		if strings.HasPrefix(dep, outside) && ofTargetOrEngine {
+			return "no driver there"
+		}
+	}
+	return ""
+}
+
+func needsNoEngine(dir string) bool {
+	if dir == "harness/catalog" || dir == "harness/web" { // the list of all targets, and a user of it
+		return false
+	}
+	top, _, _ := strings.Cut(dir, "/")
+	return dir == "targets" || dir == "cluster" ||
+		slices.Contains([]string{"harness", "checker", "reports", "nemesis", "workloads", "plan", "history", "linearize"}, top)
+}
+
+// TestHarnessLinksLittle notices a heavy library that no fence names.
+func TestHarnessLinksLittle(t *testing.T) {
+	const most = 20
+	all := packages(t)
+	harness := all[slices.IndexFunc(all, func(p pkg) bool { return folder(p.ImportPath) == "harness" })]
+	others := slices.DeleteFunc(harness.Deps, func(dep string) bool {
+		host, _, _ := strings.Cut(dep, "/")
+		return !strings.Contains(host, ".") || inside(dep, module)
+	})
+	if len(others) > most {
+		t.Errorf("harness links %d packages of others, want at most %d: %v", len(others), most, others)
 	}
 }
 

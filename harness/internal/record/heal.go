@@ -15,10 +15,9 @@ import (
 // After the load of a run, capstan heals all faults, waits until the system is
 // ready, and makes the final reads. All of this has one time limit.
 
-// These limits apply to the rest of a run.
 const (
-	shortestRest = 15 * time.Second // not counting the final reads and the removal of the cluster
-	longestWait  = 90 * time.Second // in addition to shortestRest
+	shortestHeal = 15 * time.Second // not counting the final reads and the removal of the cluster
+	longestWait  = 90 * time.Second // in addition to shortestHeal
 	shortFinal   = 10 * time.Second // for the final reads of a system that is not ready
 	longFinal    = time.Minute
 	abortTime    = 15 * time.Second // after an interruption, if the cluster remains
@@ -29,48 +28,52 @@ const (
 // most twice its time limit, and half a minute. A system that starts slowly gets
 // more time, because it may have to start again.
 func (c Config) healBudget(elapsed time.Duration) time.Duration {
-	return c.Plan.Quiesce + shortestRest + max(min(2*c.Plan.TimeLimit-elapsed, longestWait), 2*c.Boot)
+	return c.Plan.Quiesce + shortestHeal + max(min(2*c.Plan.TimeLimit-elapsed, longestWait), 2*c.Boot)
 }
 
-// beginRest creates the context in which faults are healed. This context
+// allowHealing creates the context in which faults are healed. This context
 // survives the end of ctx, unless the cluster is removed anyway.
-func (n *nemesisTask) beginRest(ctx context.Context, c Config) (end func()) {
-	n.rest, n.giveUp = context.WithCancel(context.WithoutCancel(ctx))
+func (n *nemesisTask) allowHealing(ctx context.Context, removed bool) (end func()) {
+	n.healing, n.giveUp = context.WithCancel(context.WithoutCancel(ctx))
 	forget := context.AfterFunc(ctx, func() {
-		if !c.Removed {
-			_ = task.Sleep(n.rest, abortTime)
+		if !removed {
+			_ = task.Sleep(n.healing, abortTime)
 		}
 		n.giveUp()
 	})
 	return func() { forget(); n.giveUp() }
 }
 
-// endBy sets the time at which the rest of the run must be over.
+// endBy sets the time at which the run must be over.
 func (n *nemesisTask) endBy(at time.Duration) {
 	if n.end.Swap(int64(at)) > 0 {
 		return // the task below runs already
 	}
 	n.timeline.Runtime.Go(func() {
-		for n.restLeft() > 0 && n.timeline.Runtime.Sleep(n.rest, n.restLeft()) == nil {
+		for n.healTimeLeft() > 0 && n.timeline.Runtime.Sleep(n.healing, n.healTimeLeft()) == nil {
 		}
 		n.giveUp()
 	})
 }
 
-func (n *nemesisTask) restLeft() time.Duration { return time.Duration(n.end.Load()) - n.timeline.Now() }
+func (n *nemesisTask) healTimeLeft() time.Duration {
+	return time.Duration(n.end.Load()) - n.timeline.Now()
+}
 
-// wait returns when all tasks have ended, or when the rest of the run must be
-// over.
-func (n *nemesisTask) wait() {
+// awaitHeals starts the time for healing. It returns when the tasks of all faults
+// have ended, or when that time is over.
+func (r *run) awaitHeals() {
+	n := r.nemesis
+	n.endBy(r.timeline.Now() + r.healBudget(r.timeline.Now()))
 	if left := n.nemesis.List(); len(left) > 0 {
 		n.say("healing " + namesOf(left))
 	}
 	rt := n.timeline.Runtime
-	for !n.isDone() && n.rest.Err() == nil {
-		rt.Wait(n.rest, history.Forever)
+	for !n.isDone() && n.healing.Err() == nil {
+		rt.Wait(n.healing, history.Forever)
 	}
 	for until := rt.Now() + letGo; !n.isDone() && rt.Now() < until; {
-		rt.Wait(context.WithoutCancel(n.rest), until)
+		rt.Wait(context.WithoutCancel(n.healing), until)
 	}
 }
 
@@ -84,23 +87,26 @@ func namesOf(faults []history.FaultDetail) string {
 
 // healAll heals the faults whose first heal failed, and then resets the whole
 // cluster, even parts that no known fault has changed. healAll returns false if
-// the cluster cannot become whole again. Until the context `late` ends, servers
-// that die because of a fault are started again.
-func (n *nemesisTask) healAll(ctx, late context.Context, c Config, out *Outcome) (whole bool) {
-	if ctx.Err() != nil && c.Removed {
+// the cluster cannot become whole again. From now on, servers that die late because of a
+// fault are started again.
+func (r *run) healAll() (healed bool) {
+	n := r.nemesis
+	if r.ctx.Err() != nil && r.Removed {
 		return false // the cluster is about to be removed
 	}
 	n.say("healing")
 	for _, d := range n.nemesis.List() {
-		if n.rest.Err() == nil {
-			healed, err := n.nemesis.Heal(n.rest, d.ID)
-			n.recordEvent(history.Info, "stop", healed, err)
+		if n.healing.Err() == nil {
+			after, err := n.nemesis.Heal(n.healing, d.ID)
+			n.recordEvent(history.Info, "stop", after, err)
 		}
 	}
+	late, stopRestarts := context.WithCancel(r.ctx)
+	r.unwatch = append(r.unwatch, stopRestarts)
 	n.timeline.Runtime.Go(func() { n.restartCrashed(late) })
-	limit, cancel := n.rest, context.CancelFunc(func() {})
+	limit, cancel := n.healing, context.CancelFunc(func() {})
 	if limit.Err() != nil {
-		limit, cancel = n.timeline.Runtime.WithTimeout(context.WithoutCancel(ctx), abortTime)
+		limit, cancel = n.timeline.Runtime.WithTimeout(context.WithoutCancel(r.ctx), abortTime)
 	}
 	defer cancel()
 	err := n.nemesis.HealAll(limit)
@@ -108,32 +114,33 @@ func (n *nemesisTask) healAll(ctx, late context.Context, c Config, out *Outcome)
 		err = n.nemesis.HealAll(limit) // HealAll reports only once that an agent had healed by itself
 	}
 	if err != nil {
-		out.AddProblem("heal: %v", err)
+		r.out.AddProblem("heal: %v", err)
 	}
 	return !errors.Is(err, cluster.ErrGone)
 }
 
 // awaitSystem waits until the system is ready, and then waits for the quiet
 // time of the plan. awaitSystem returns true if the system is ready.
-func (n *nemesisTask) awaitSystem(ctx context.Context, c Config, out *Outcome) bool {
-	ctx, release := mergeContexts(ctx, n.rest)
+func (r *run) awaitSystem() bool {
+	n := r.nemesis
+	ctx, release := mergeContexts(r.ctx, n.healing)
 	defer release()
-	n.say(fmt.Sprintf("waiting until the system is ready, for at most %v", n.restLeft().Round(time.Second)))
-	ready, cancel := n.timeline.Runtime.WithTimeout(ctx, n.restLeft()-c.Plan.Quiesce)
+	n.say(fmt.Sprintf("waiting until the system is ready, for at most %v", n.healTimeLeft().Round(time.Second)))
+	ready, cancel := n.timeline.Runtime.WithTimeout(ctx, n.healTimeLeft()-r.Plan.Quiesce)
 	defer cancel()
 	for _, node := range n.cluster.Nodes {
 		if n.cluster.Procs == nil {
 			break
 		}
 		if s, err := n.cluster.Procs.State(ready, node); err == nil && s == cluster.Gone {
-			out.AddProblem("the system did not become ready after the heal: somebody has removed the server of %s", node)
+			r.out.AddProblem("the system did not become ready after the heal: somebody has removed the server of %s", node)
 			return false
 		}
 	}
-	err := c.System.Ready(ready)
+	err := r.System.Ready(ready)
 	if err != nil && ctx.Err() == nil {
-		out.AddProblem("the system did not become ready after the heal: %v", err)
+		r.out.AddProblem("the system did not become ready after the heal: %v", err)
 	}
-	_ = n.timeline.Runtime.Sleep(ctx, c.Plan.Quiesce) // only an interruption ends this early
+	_ = n.timeline.Runtime.Sleep(ctx, r.Plan.Quiesce) // only an interruption ends this early
 	return err == nil
 }

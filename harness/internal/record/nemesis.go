@@ -30,11 +30,11 @@ type nemesisTask struct {
 	schedule nemesis.Schedule
 	say      func(string)
 
-	// Heals continue after the end of the run's context, until the context rest
+	// Heals continue after the end of the run's context, until the context healing
 	// ends. giveUp ends it.
-	rest   context.Context
-	giveUp context.CancelFunc
-	end    atomic.Int64 // when the rest of the run must be over, on the clock of the history
+	healing context.Context
+	giveUp  context.CancelFunc
+	end     atomic.Int64 // when the run must be over, on the clock of the history
 
 	mu      sync.Mutex // never held while a task waits
 	running int
@@ -106,8 +106,8 @@ func (n *nemesisTask) runFault(ctx context.Context, step nemesis.Step, at time.D
 		last = n.verify(id, detail)
 	}
 	n.recordEvent(history.Invoke, "stop", last, nil)
-	healed, herr := n.nemesis.Heal(n.rest, id)
-	if herr != nil && n.rest.Err() != nil {
+	healed, herr := n.nemesis.Heal(n.healing, id)
+	if herr != nil && n.healing.Err() != nil {
 		herr = errors.New("the run had to end before it was healed")
 	}
 	n.recordEvent(history.Info, "stop", healed, herr)
@@ -153,7 +153,7 @@ func (n *nemesisTask) restartCrashed(ctx context.Context) {
 // verify measures a fault again right before its heal. A fault that cannot be
 // measured is not proven.
 func (n *nemesisTask) verify(id int, start history.FaultDetail) history.FaultDetail {
-	limit, cancel := n.timeline.Runtime.WithTimeout(n.rest, verifyTimeout)
+	limit, cancel := n.timeline.Runtime.WithTimeout(n.healing, verifyTimeout)
 	defer cancel()
 	d, err := n.nemesis.Verify(limit, id)
 	if err != nil {
@@ -177,7 +177,7 @@ func (n *nemesisTask) latestNow() time.Duration {
 	return n.timeline.Now() + most
 }
 
-// recordEventAt takes a time of Timeline.Now. If the history has another clock, each deed
+// recordEventAt takes a time of Timeline.Now. If the history has another clock, each action
 // begins as early and ends as late as that clock may have shown.
 func (n *nemesisTask) recordEventAt(at time.Duration, kind history.Kind, verb string, d history.FaultDetail, err error) {
 	least, most := n.clients.Ahead()

@@ -4,90 +4,16 @@ package record
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
-	"time"
 
-	"github.com/capstan-dev/capstan/checker"
-	"github.com/capstan-dev/capstan/checker/early"
-	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/harness/internal/load"
-	"github.com/capstan-dev/capstan/harness/internal/stall"
 	"github.com/capstan-dev/capstan/harness/internal/streams"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/nemesis"
-	"github.com/capstan-dev/capstan/plan"
-	"github.com/capstan-dev/capstan/targets"
 )
-
-// MinOK is the smallest number of ok operations for the verdict valid.
-const MinOK = 100
-
-// Config describes a run. harness.Config explains the fields that it has, too.
-type Config struct {
-	Plan       plan.Plan
-	System     targets.System
-	Workload   load.Workload
-	Schedule   nemesis.Schedule
-	Journal    history.Recorder
-	Watch      func(history.Event)
-	Phase      func(string)
-	Short      bool
-	Judge      *early.Judge
-	Found      func(checker.Result) bool
-	FinalReads bool
-	Boot       time.Duration
-	// Removed is true if the cluster is removed after the run, so that an
-	// interruption need not wait for the heal.
-	Removed bool
-	// Remote, if set, makes the calls instead of this process.
-	Remote Remote
-}
-
-// Remote clients run in other processes.
-type Remote interface {
-	load.Clients
-	// Follow records their events in a timeline and reports their pauses, until `end`
-	// is called.
-	Follow(*load.Timeline, func(stall.Pause)) (end func())
-}
-
-// Outcome describes how a run ended. harness.Outcome explains the fields that it has, too.
-type Outcome struct {
-	Interrupted    bool
-	Stopped, Limit string
-	Problems       []string
-	Duration, Load time.Duration
-	// Unplanned lists what happened without capstan's doing.
-	Unplanned []history.FaultDetail
-	// Cut is true if the clients were lost.
-	Cut bool
-}
-
-// AddProblem adds a problem. Lines that an earlier problem has are left out: an
-// error of the disk, for example, comes back with each event.
-func (o *Outcome) AddProblem(format string, args ...any) {
-	var lines []string
-	for line := range strings.SplitSeq(fmt.Sprintf(format, args...), "\n") {
-		if !slices.Contains(lines, line) && !slices.ContainsFunc(o.Problems, func(p string) bool { return strings.Contains(p, line) }) {
-			lines = append(lines, line)
-		}
-	}
-	if len(lines) > 0 {
-		o.Problems = append(o.Problems, strings.Join(lines, "\n"))
-	}
-}
-
-func (o *Outcome) noteClients(err error) {
-	if err != nil {
-		o.AddProblem("%v", err)
-		o.Cut = errors.Is(err, load.ErrClientsLost)
-	}
-}
 
 // Run runs the workload while the nemesis injects the scheduled faults. Then
 // Run heals all faults, waits until the system is ready and quiet, and
@@ -96,111 +22,159 @@ func (o *Outcome) noteClients(err error) {
 // When the context `stop` ends, Run starts no more operations and continues
 // with the heal. When `ctx` ends, Run also cancels the calls in flight and
 // skips the final reads, but it still heals all faults.
-func Run(ctx, stop context.Context, c Config) (out Outcome) {
+func Run(ctx, stop context.Context, c Config) Outcome {
+	r := begin(ctx, stop, c)
+	defer r.close()
+
+	err := r.loadUnderFaults()
+	if err == nil {
+		err = r.extendIfInconclusive()
+	}
+	r.endLoad(err)
+	healed := r.healAll()
+	if r.needsFinalReads() {
+		r.finalReads(healed)
+	}
+	return r.outcome()
+}
+
+// run is a run in progress.
+type run struct {
+	Config
+	// ctx and stop are as in Run. stopLoad ends stop.
+	ctx, stop context.Context
+	stopLoad  context.CancelFunc
+
+	timeline  *load.Timeline
+	clients   load.Clients
+	nemesis   *nemesisTask
+	unplanned *unplanned
+	// recent is nil if the plan has no bounds that end the run.
+	recent *recentHistory
+	// violation and missedBound say why the load ended early, if it did.
+	violation, missedBound atomic.Pointer[string]
+
+	// unwatch ends the tasks that record events or restart servers, and release frees all else.
+	unwatch, release []func()
+	out              Outcome
+}
+
+// begin sets the clock of the history to zero, and starts what watches the run.
+func begin(ctx, stop context.Context, c Config) *run {
 	if c.Phase == nil {
 		c.Phase = func(string) {}
 	}
-	cl := c.System.Cluster()
-	rt := load.RuntimeOf(cl)
-	watch := c.Watch
-	var recent *recentHistory
+	r := &run{Config: c, ctx: ctx}
 	if len(c.Plan.Stop) > 0 {
-		recent = &recentHistory{open: map[int]history.Event{}}
-		watch = func(e history.Event) {
-			recent.add(e)
-			if c.Watch != nil {
-				c.Watch(e)
-			}
-		}
+		r.recent = &recentHistory{open: map[int]history.Event{}}
 	}
-	timeline := load.NewTimeline(rt, c.Journal, c.Judge, watch)
-	var clients load.Clients = c.Remote
+	cl := c.System.Cluster()
+	r.timeline = load.NewTimeline(load.RuntimeOf(cl), c.Journal, c.Judge, r.observe)
+	r.clients = c.Remote
 	if c.Remote == nil {
-		clients = load.NewLocal(load.NewSetup(c.Plan, c.System, c.Workload), timeline)
-		defer clients.Close()
+		r.clients = load.NewLocal(load.NewSetup(c.Plan, c.System, c.Workload), r.timeline)
+		r.release = append(r.release, r.clients.Close)
 	}
-
-	stop, release := mergeContexts(ctx, stop)
-	defer release()
-	nem := &nemesisTask{timeline: timeline, clients: clients, cluster: cl, nemesis: nemesis.New(cl, rt, streams.Nemesis.Of(c.Plan.Seed).Uint64()), schedule: c.Schedule, say: c.Phase, kinds: map[string]bool{}}
-	defer nem.beginRest(ctx, c)()
-	others := &unplanned{n: nem}
-	defer func() { out.Unplanned = others.close(ctx) }()
+	r.stop, r.stopLoad = mergeContexts(ctx, stop)
+	r.nemesis = &nemesisTask{
+		timeline: r.timeline, clients: r.clients, cluster: cl, schedule: c.Schedule, say: c.Phase,
+		nemesis: nemesis.New(cl, r.timeline.Runtime, streams.Nemesis.Of(c.Plan.Seed).Uint64()),
+		kinds:   map[string]bool{},
+	}
+	r.release = append(r.release, r.stopLoad, r.nemesis.allowHealing(ctx, c.Removed))
+	r.unplanned = &unplanned{n: r.nemesis}
 	if c.Remote != nil {
-		defer c.Remote.Follow(timeline, others.recordPause)()
+		r.unwatch = append(r.unwatch, c.Remote.Follow(r.timeline, r.unplanned.recordPause))
 	}
-	others.watch(ctx)
-	stop, endEarly := context.WithCancel(stop)
-	defer endEarly()
-	var witness, limit atomic.Value
+	r.unplanned.watch(ctx)
+	r.release = append(r.release, r.unplanned.stop)
 	if c.Judge != nil {
-		rt.Go(func() { c.judgeEarly(stop, rt, func(text string) { witness.Store(text); endEarly() }) })
+		r.timeline.Runtime.Go(r.stopAtViolation)
 	}
-	if recent != nil {
-		rt.Go(func() {
-			c.watchLimits(stop, rt, recent, nem.latestNow, func(why string) { limit.Store(why); c.Phase("ending the run: " + why); endEarly() })
-		})
+	if r.recent != nil {
+		r.timeline.Runtime.Go(r.stopAtMissedBound)
 	}
-	nemCtx, stopNemesis := context.WithCancel(stop)
-	nem.startTask(func() { nem.run(nemCtx) })
-
-	c.Phase(fmt.Sprintf("running %s for %v, %s planned", c.Workload.Name(), c.Plan.TimeLimit, humanize.Count(len(c.Schedule), "fault")))
-	err := nem.clients.RunLoad(ctx, stop, c.Plan.TimeLimit, func() bool { return true })
-	stopNemesis()
-	nem.endBy(timeline.Now() + c.healBudget(timeline.Now()))
-	nem.wait()
-	if err == nil {
-		err = extendRun(ctx, stop, c, nem)
-	}
-	out.noteClients(err)
-	out.Stopped, _ = witness.Load().(string)
-	if out.Stopped == "" {
-		out.Limit, _ = limit.Load().(string)
-	}
-	whole := stop.Err() == nil
-	out.Load, out.Interrupted = nem.latestNow(), !whole && out.Stopped+out.Limit == ""
-	endEarly() // the early judge does not see the final reads
-	if whole {
-		out.Problems = append(out.Problems, nem.missed...)
-	}
-	ended, end := context.WithCancel(ctx)
-	defer end()
-	whole = nem.healAll(ctx, ended, c, &out)
-	if out.Cut || out.Stopped != "" && !c.FinalReads { // later answers cannot disprove the violation
-		out.Duration = nem.latestNow()
-		return out
-	}
-	finalLimit := shortFinal
-	if whole && nem.awaitSystem(ctx, c, &out) {
-		finalLimit = max(shortFinal, min(nem.restLeft(), longFinal))
-	}
-	// If no operation was answered, the final reads would only wait for nothing.
-	if ctx.Err() == nil && timeline.OKs.Load() > 0 {
-		out.noteClients(nem.clients.RunFinal(ctx, finalLimit, func() { c.Phase("final reads") }))
-	}
-	out.Duration = nem.latestNow()
-	return out
+	return r
 }
 
-// judgeEvery is how often the growing history is judged.
-const judgeEvery = time.Second
+func (r *run) observe(e history.Event) {
+	if r.recent != nil {
+		r.recent.add(e)
+	}
+	if r.Watch != nil {
+		r.Watch(e)
+	}
+}
 
-// judgeEarly judges the growing history again and again, until the function
-// Found ends the run.
-func (c Config) judgeEarly(ctx context.Context, rt cluster.Runtime, end func(witness string)) {
-	for rt.Sleep(ctx, judgeEvery) == nil {
-		for _, r := range c.Judge.Look(ctx) {
-			if ctx.Err() == nil && c.Found(r) {
-				end(early.Describe(r))
-				return
-			}
-		}
+// loadUnderFaults returns after the time limit, when the tasks of all faults have ended.
+func (r *run) loadUnderFaults() error {
+	faults, stopFaults := context.WithCancel(r.stop)
+	r.nemesis.startTask(func() { r.nemesis.run(faults) })
+	r.Phase(fmt.Sprintf("running %s for %v, %s planned", r.Workload.Name(), r.Plan.TimeLimit, humanize.Count(len(r.Schedule), "fault")))
+	err := r.clients.RunLoad(r.ctx, r.stop, r.Plan.TimeLimit, func() bool { return true })
+	stopFaults()
+	r.awaitHeals()
+	return err
+}
+
+// endLoad notes when and why the load ended. err is the error of the clients.
+func (r *run) endLoad(err error) {
+	r.out.noteClients(err)
+	r.out.Load = r.nemesis.latestNow()
+	switch violation, bound := r.violation.Load(), r.missedBound.Load(); {
+	case violation != nil:
+		r.out.Stopped = *violation
+	case bound != nil:
+		r.out.Limit = *bound
+	case r.stop.Err() != nil:
+		r.out.Interrupted = true
+	default:
+		r.out.Problems = append(r.out.Problems, r.nemesis.missed...)
+	}
+	r.stopLoad() // the early judge does not see the final reads
+}
+
+// needsFinalReads is false after a violation, which later answers cannot disprove.
+func (r *run) needsFinalReads() bool {
+	return !r.out.Cut && (r.out.Stopped == "" || r.FinalReads)
+}
+
+// finalReads waits for a healed system, and reads. A system that is not ready gets
+// little time for that.
+func (r *run) finalReads(healed bool) {
+	limit := shortFinal
+	if healed && r.awaitSystem() {
+		limit = max(shortFinal, min(r.nemesis.healTimeLeft(), longFinal))
+	}
+	// If no operation was answered, the final reads would only wait for nothing.
+	if r.ctx.Err() == nil && r.timeline.OKs.Load() > 0 {
+		r.out.noteClients(r.clients.RunFinal(r.ctx, limit, func() { r.Phase("final reads") }))
+	}
+}
+
+// outcome ends the history.
+func (r *run) outcome() Outcome {
+	r.out.Duration = r.nemesis.latestNow()
+	undo(r.unwatch)
+	r.unwatch = nil
+	r.out.Unplanned = r.unplanned.close(r.ctx)
+	return r.out
+}
+
+func (r *run) close() {
+	undo(r.unwatch)
+	undo(r.release)
+}
+
+func undo(steps []func()) {
+	for _, step := range slices.Backward(steps) {
+		step()
 	}
 }
 
 // mergeContexts returns a context that ends when a or b ends, or when release is
 // called.
-func mergeContexts(a, b context.Context) (ctx context.Context, release func()) {
+func mergeContexts(a, b context.Context) (ctx context.Context, release context.CancelFunc) {
 	ctx, cancel := context.WithCancel(a)
 	forget := context.AfterFunc(b, cancel)
 	return ctx, func() { forget(); cancel() }
