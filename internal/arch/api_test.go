@@ -13,6 +13,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -84,6 +85,7 @@ func linesOf(t *testing.T, file string) []string {
 
 // TestOnlyMeantPackagesGrow fails if a package that the README does not name gets a
 // new exported name. Such a name would be a promise to users who do not need it.
+// The folder of a new workload or target is the exception.
 func TestOnlyMeantPackagesGrow(t *testing.T) {
 	root := moduleRoot(t)
 	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
@@ -93,13 +95,19 @@ func TestOnlyMeantPackagesGrow(t *testing.T) {
 	_, meant, _ := strings.Cut(string(readme), "## As a Go library")
 	meant, _, _ = strings.Cut(meant, "\n## ")
 	var known []string
+	released := map[string]bool{}
 	for _, line := range slices.Concat(releases(t)...) {
 		known = append(known, nameOf(line))
+		pkg, _, _ := strings.Cut(line, ": ")
+		released[pkg] = true
 	}
 	for _, line := range exported(t, root).lines {
 		pkg, what, _ := strings.Cut(line, ": ")
 		if strings.HasPrefix(what, "field ") || strings.HasPrefix(what, "method ") || strings.Contains(meant, "`"+pkg+"`") {
 			continue
+		}
+		if parent := path.Dir(pkg); (parent == "workloads" || parent == "targets") && !released[pkg] {
+			continue // the catalog could not list it if it were internal
 		}
 		if !slices.Contains(known, nameOf(line)) {
 			t.Errorf("%s is new; want it in an internal package, or the package in the README", line)

@@ -47,12 +47,10 @@ var layers = [][]string{
 	{"cluster/internal/agent/pod"},
 	{"cluster/internal/linknet"},
 	{"workloads", "nemesis", "cluster/docker", "cluster/kubernetes", "cluster/external", "cluster/sim"},
-	{"workloads/longfork", "workloads/sequential"}, // they use the interfaces of other workloads
 	{"targets"},
 	{"targets/deploy", "targets/internal"},
 	{"targets/targettest", "targets/internal/mongowire", "targets/internal/pgclient", "targets/internal/myclient", "targets/internal/cqlclient", "targets/internal/zkclient", "targets/internal/natsclient"},
-	{"targets/sim", "targets/postgres", "targets/mysql", "targets/cassandra", "targets/redis", "targets/dynamodb", "targets/spanner", "targets/riak", "targets/etcd"},
-	{"targets/kafka", "targets/rabbitmq", "targets/nats"},
+	{"targets/*"},   // the systems
 	{"targets/own"}, // speaks the protocols of others
 	{"reports"},
 	{"harness/internal/streams", "harness/internal/stall"},
@@ -131,7 +129,8 @@ func row(dir string) (int, bool) {
 	best, found, length := 0, false, -1
 	for i, names := range layers {
 		for _, n := range names {
-			if inside(dir, n) && len(n) > length {
+			matches, _ := path.Match(n, dir) // the patterns are valid
+			if (matches || inside(dir, n)) && len(n) > length {
 				best, found, length = i, true, len(n)
 			}
 		}
@@ -169,6 +168,9 @@ func TestLayers(t *testing.T) {
 			to := folder(imp)
 			if former[imp] {
 				t.Errorf("%s imports %s, which is only there for old programs", from, to)
+			}
+			if path.Dir(from) == "workloads" && path.Dir(to) == "workloads" {
+				continue // a workload may use the Store of another
 			}
 			theirs, _ := row(to)
 			if theirs > mine || theirs == mine && !inside(from, to) && mine > 0 && mine < len(layers)-1 {
