@@ -1,6 +1,28 @@
 // Package checker defines checkers, which decide whether a history is correct.
 // Run runs a checker. If the checker returns an error, panics or runs out of
 // time, the verdict is unknown, never valid.
+//
+// These folders have the living packages. All others only keep old programs working.
+//
+//	verdicts     linear         linearizability, key by key
+//	             txn            isolation of transactions; isolation has the models
+//	             consistency    sequential, causal and session guarantees
+//	             regular        regular registers
+//	             causalreverse  the order in which writes become visible
+//	             kafka, queue   logs and queues
+//	measures     availability   which calls were answered, and how fast
+//	             staleness      how old the values of reads were
+//	             lostwrites     what became of acknowledged writes
+//	             recovery       the time from a heal to the first answers
+//	             phase          the phases and sides by which these count
+//	about a run  faults         which faults were in force, and felt
+//	             strength       whether a history is large enough for a verdict
+//	             early          checks a history while it grows
+//	inputs       operations     which models fit the operations of a history
+//	             simulate       histories whose verdict is known
+//
+// The deciders are in the folder internal. A check that serves one workload is in
+// the folder of that workload.
 package checker
 
 import (
