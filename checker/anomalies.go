@@ -17,8 +17,8 @@ type Finds struct {
 	Anomalies []Anomaly
 }
 
-// maxFinds is the maximum number of anomalies of one kind that are described.
-const maxFinds = 5
+// maxDescribed is the maximum number of anomalies of one kind that are described.
+const maxDescribed = 5
 
 // Add counts an anomaly with its events, some of which may be nil. Add calls
 // the function `text` only if it needs the description.
@@ -27,7 +27,7 @@ func (f *Finds) Add(kind string, text func() string, events ...*history.Event) {
 		f.Counts = map[string]int{}
 	}
 	f.Counts[kind]++
-	if f.Counts[kind] > maxFinds {
+	if f.Counts[kind] > maxDescribed {
 		return
 	}
 	a := Anomaly{Kind: kind, Events: []int{}, Text: text()}

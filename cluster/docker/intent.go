@@ -11,7 +11,7 @@ import (
 )
 
 // ownClient is a client of the engine that remembers in which state this
-// process wants each container. So capstan can tell its own deeds from those of
+// process wants each container. So capstan can tell its own actions from those of
 // others.
 type ownClient struct {
 	*client.Client

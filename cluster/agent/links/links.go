@@ -19,7 +19,7 @@ type (
 	Hello   = links.Hello
 	Rule    = links.Rule
 	Rules   = links.Rules
-	Station = links.Station
+	Station = links.Prober
 )
 
 const (
@@ -36,6 +36,6 @@ const (
 
 func Clock() int64    { return links.Clock() }
 func New() agent.Part { return links.New() }
-func NewStation(name string, at ...netip.AddrPort) (*links.Station, error) {
-	return links.NewStation(name, at...)
+func NewStation(name string, at ...netip.AddrPort) (*links.Prober, error) {
+	return links.NewProber(name, at...)
 }

@@ -40,7 +40,7 @@ func (m *Member) addresses() []netip.Addr { return []netip.Addr{m.IP} }
 
 // localProber is a prober in this process.
 type localProber struct {
-	*links.Station
+	*links.Prober
 	port  int
 	addrs []netip.Addr
 }
@@ -110,7 +110,7 @@ func (w *Network) ListenForClients(ctx context.Context) (err error) {
 	for _, a := range w.Gateways {
 		at = append(at, netip.AddrPortFrom(a, CanaryPort))
 	}
-	s, err := links.NewStation(cluster.Clients, at...)
+	s, err := links.NewProber(cluster.Clients, at...)
 	if err != nil {
 		return fmt.Errorf("the network of the nodes is not on this machine, or the engine runs without root: %w", err)
 	}
@@ -153,8 +153,8 @@ const sharedPorts = 64
 // the canaries.
 func (w *Network) AddLocalClients(ip netip.Addr) (err error) {
 	for w.port = CanaryPort; w.port < CanaryPort+sharedPorts; w.port++ {
-		var s *links.Station
-		s, err = links.NewStation(cluster.Clients, netip.AddrPortFrom(ip, uint16(w.port)))
+		var s *links.Prober
+		s, err = links.NewProber(cluster.Clients, netip.AddrPortFrom(ip, uint16(w.port)))
 		if err == nil {
 			w.Gateways = []netip.Addr{ip}
 			w.clients.Store(&[]prober{localProber{s, w.port, w.Gateways}})

@@ -21,7 +21,7 @@ import (
 // pattern and not the header.
 const canarySize = 512
 
-// These constants limit the memory of a station, because the server of the node
+// These constants limit the memory of a prober, because the server of the node
 // could also send canaries to it without end.
 const (
 	keptNonces   = 256 // batches of canaries
@@ -29,9 +29,9 @@ const (
 	keptCanaries = 1 << 20
 )
 
-// Station sends canaries and counts those that arrive. Station may be used from
+// Prober sends canaries and counts those that arrive. Prober may be used from
 // any goroutine.
-type Station struct {
+type Prober struct {
 	name  string
 	conns []*net.UDPConn
 
@@ -54,10 +54,10 @@ type record struct {
 	duplicates, reordered, corrupted int
 }
 
-// NewStation opens sockets at the given addresses. NewStation ignores addresses
+// NewProber opens sockets at the given addresses. NewProber ignores addresses
 // at which it cannot open a socket, but at least one address must work.
-func NewStation(name string, at ...netip.AddrPort) (*Station, error) {
-	s := &Station{name: name, seen: map[string]map[origin]*record{}}
+func NewProber(name string, at ...netip.AddrPort) (*Prober, error) {
+	s := &Prober{name: name, seen: map[string]map[origin]*record{}}
 	var err error
 	for _, a := range at {
 		network := "udp4"
@@ -79,8 +79,8 @@ func NewStation(name string, at ...netip.AddrPort) (*Station, error) {
 	return s, nil
 }
 
-// Addrs returns the addresses at which the station listens.
-func (s *Station) Addrs() (all []netip.Addr) {
+// Addrs returns the addresses at which the prober listens.
+func (s *Prober) Addrs() (all []netip.Addr) {
 	for _, c := range s.conns {
 		all = append(all, address(c))
 	}
@@ -93,7 +93,7 @@ func address(c *net.UDPConn) netip.Addr {
 
 // connFor returns the socket for canaries to an address: the socket whose own
 // address has the longest prefix in common with it.
-func (s *Station) connFor(to netip.Addr) (best *net.UDPConn) {
+func (s *Prober) connFor(to netip.Addr) (best *net.UDPConn) {
 	bits := -1
 	for _, c := range s.conns {
 		a := address(c)
@@ -115,8 +115,8 @@ func commonPrefix(a, b []byte) (n int) {
 	return n
 }
 
-// Close closes the station's sockets.
-func (s *Station) Close() {
+// Close closes the prober's sockets.
+func (s *Prober) Close() {
 	for _, c := range s.conns {
 		c.Close()
 	}
@@ -124,7 +124,7 @@ func (s *Station) Close() {
 
 // Send sends a batch of canaries. Send ignores errors, because the receiver
 // counts an unsent canary as lost.
-func (s *Station) Send(f CanaryBatch, port int, done <-chan struct{}) {
+func (s *Prober) Send(f CanaryBatch, port int, done <-chan struct{}) {
 	count := max(f.Count, 1)
 	start := time.Now()
 	msg := make([]byte, canarySize)
@@ -146,7 +146,7 @@ func (s *Station) Send(f CanaryBatch, port int, done <-chan struct{}) {
 	}
 }
 
-func (s *Station) listen(c *net.UDPConn, v6 bool) {
+func (s *Prober) listen(c *net.UDPConn, v6 bool) {
 	buf := make([]byte, 2048)
 	for {
 		n, _, err := c.ReadFromUDPAddrPort(buf)
@@ -163,7 +163,7 @@ func (s *Station) listen(c *net.UDPConn, v6 bool) {
 	}
 }
 
-func (s *Station) recordCanary(h header, v6 bool, at int64, intact bool) {
+func (s *Prober) recordCanary(h header, v6 bool, at int64, intact bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	batch := s.seen[h.nonce]
@@ -205,7 +205,7 @@ func (r *record) addArrival(seq uint32, latency time.Duration, intact bool) {
 }
 
 // Arrivals returns which canaries of a batch have arrived so far.
-func (s *Station) Arrivals(nonce string) []Arrival {
+func (s *Prober) Arrivals(nonce string) []Arrival {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := []Arrival{}
@@ -216,7 +216,7 @@ func (s *Station) Arrivals(nonce string) []Arrival {
 }
 
 // Forget deletes the data about a batch.
-func (s *Station) Forget(nonce string) {
+func (s *Prober) Forget(nonce string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.seen, nonce)

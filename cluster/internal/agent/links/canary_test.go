@@ -27,15 +27,15 @@ func TestCanary(t *testing.T) {
 	}
 }
 
-// TestStations sends canaries between two stations over the loopback interface.
-func TestStations(t *testing.T) {
+// TestProbers sends canaries between two probers over the loopback interface.
+func TestProbers(t *testing.T) {
 	at := func(addr string) netip.AddrPort { return netip.AddrPortFrom(netip.MustParseAddr(addr), 0) }
-	a, err := NewStation("a", at("127.0.0.1"))
+	a, err := NewProber("a", at("127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer a.Close()
-	b, err := NewStation("b", at("127.0.0.1"))
+	b, err := NewProber("b", at("127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}

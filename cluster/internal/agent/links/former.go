@@ -8,4 +8,4 @@ func (f Facts) Can(r Rule, out bool) error { return f.Supports(r, out) }
 // Seen is the former name of Arrivals.
 //
 // Deprecated: Use Arrivals.
-func (s *Station) Seen(nonce string) []Arrival { return s.Arrivals(nonce) }
+func (s *Prober) Seen(nonce string) []Arrival { return s.Arrivals(nonce) }

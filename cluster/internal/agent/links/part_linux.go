@@ -24,7 +24,7 @@ type part struct {
 	netem      netem
 	next       netem // the classes and commands that are loaded but not activated
 	tc         *tcBatch
-	station    *Station
+	prober     *Prober
 	loaded     *Rules
 	rules      Rules // the rules in force
 }
@@ -82,11 +82,11 @@ func devices() (names []string, err error) {
 	return names, nil
 }
 
-// setUp creates the chains of iptables and the canary station.
+// setUp creates the chains of iptables and the canary prober.
 func (p *part) setUp(h Hello) (f Facts, err error) {
 	p.port = h.Port
-	if p.station == nil { // this fails if another agent is in this network namespace; then its rules must stay
-		p.station, err = NewStation(h.Name,
+	if p.prober == nil { // this fails if another agent is in this network namespace; then its rules must stay
+		p.prober, err = NewProber(h.Name,
 			netip.AddrPortFrom(netip.IPv4Unspecified(), uint16(h.Port)),
 			netip.AddrPortFrom(netip.IPv6Unspecified(), uint16(h.Port)))
 	}
@@ -268,23 +268,23 @@ func peerNames(rules []Rule) map[netip.Addr]string {
 }
 
 func (p *part) sendCanaries(ctx context.Context, f CanaryBatch) (agent.None, error) {
-	if p.station == nil {
+	if p.prober == nil {
 		return agent.None{}, errors.New("no hello yet")
 	}
-	p.station.Send(f, p.port, ctx.Done())
+	p.prober.Send(f, p.port, ctx.Done())
 	return agent.None{}, ctx.Err()
 }
 
 func (p *part) arrivals(_ context.Context, nonce string) ([]Arrival, error) {
-	if p.station == nil {
+	if p.prober == nil {
 		return nil, errors.New("no hello yet")
 	}
-	return p.station.Arrivals(nonce), nil
+	return p.prober.Arrivals(nonce), nil
 }
 
 func (p *part) forget(_ context.Context, nonce string) (agent.None, error) {
-	if p.station != nil {
-		p.station.Forget(nonce)
+	if p.prober != nil {
+		p.prober.Forget(nonce)
 	}
 	return agent.None{}, nil
 }
