@@ -41,7 +41,8 @@ const (
 // Topologies implements targets.Target.
 func (Target) Topologies() []targets.Topology {
 	outside := targets.External(form, 1, (*Conn)(nil), levels()...)
-	outside.Doc = "an existing endpoint, by URL; credentials and region are found as by the AWS SDK; the run's table is created and deleted afterwards"
+	outside.Doc = "an existing endpoint, by URL; credentials and region are found as by the AWS SDK; " +
+		"the run's table is created and deleted afterwards; capstan has never been run against Amazon's own service"
 	outside.Claims = claims
 	return []targets.Topology{
 		{
@@ -51,7 +52,8 @@ func (Target) Topologies() []targets.Topology {
 		},
 		outside,
 		{
-			Name: topologyAlternator, Doc: "ScyllaDB with its Alternator interface, which has no transactions; needs the official image",
+			Name:  topologyAlternator,
+			Doc:   "ScyllaDB with its Alternator interface, which has no transactions; needs the official image; this topology has never been run",
 			Nodes: 3, Min: 3, Max: 8, Faults: append(targets.NetworkFaults(), targets.ContainerFaults()...), Conn: (*Items)(nil), Claims: claims,
 			Levels: levels(),
 		},

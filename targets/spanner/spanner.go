@@ -45,7 +45,8 @@ const (
 func (Target) Topologies() []targets.Topology {
 	external := targets.External(form, 1, (*Conn)(nil), levels()...)
 	external.Doc = "an instance of Google's service, as projects/P/instances/I, with the credentials that Google's tools find; " +
-		"or an emulator that somebody else runs, as host:port"
+		"or an emulator that somebody else runs, as host:port; " +
+		"capstan has never been run against Google's own service"
 	external.Claims = claims
 	return []targets.Topology{{
 		Name: emulator,
