@@ -1,6 +1,7 @@
 package reports
 
 import (
+	_ "embed"
 	"encoding"
 	"encoding/json"
 	"fmt"
@@ -8,23 +9,33 @@ import (
 	"strings"
 	"time"
 
+	"gopkg.in/yaml.v3"
+
 	"github.com/capstan-dev/capstan/checker"
 )
 
 // schema is a JSON schema, draft 7.
 type schema = map[string]any
 
+//go:embed fields.yaml
+var fieldsFile []byte
+
+// fieldDocs has the description of each field of results.json, by its Go type and its name in JSON.
+type fieldDocs map[string]map[string]string
+
 // Schema returns the JSON schema of results.json. The schema is derived from
-// the Go types.
+// the Go types, and describes each field.
 func Schema() ([]byte, error) {
-	root := schemaOf(reflect.TypeFor[Results](), false)
+	var docs fieldDocs
+	if err := yaml.Unmarshal(fieldsFile, &docs); err != nil {
+		return nil, fmt.Errorf("read the descriptions of results.json: %w", err)
+	}
+	root := docs.schemaOf(reflect.TypeFor[Results](), false)
 	root["$schema"] = "http://json-schema.org/draft-07/schema#"
 	root["title"] = "capstan results.json"
 	fields := root["properties"].(schema)
 	fields["version"].(schema)["const"] = ResultsVersion
-	for name, doc := range resultsDocs() {
-		fields[name].(schema)["description"] = doc
-	}
+	root["description"] = "The verdict and the figures of one history. Points in time count from the start of the history."
 	b, err := json.MarshalIndent(root, "", " ")
 	if err != nil {
 		return nil, fmt.Errorf("encode schema: %w", err)
@@ -32,34 +43,8 @@ func Schema() ([]byte, error) {
 	return append(b, '\n'), nil
 }
 
-// resultsDocs explains the fields of Results.
-func resultsDocs() map[string]string {
-	return map[string]string{
-		"version":      "The version of this format.",
-		"file":         "The history that was checked.",
-		"model":        "What a history of another tool was checked against.",
-		"clients":      "The names of the clients that have no number in the file, by the number of their process.",
-		"judged":       "The SHA-256 of the files that the verdict depends on.",
-		"verdict":      "valid: no violation was found. invalid: there is one. unknown: capstan could not decide.",
-		"promise":      "What a violation means. broken: the system broke a promise of its documentation. kept: the system never promised otherwise. unknown: capstan could not decide.",
-		"reason":       "The reason of the verdict, in one sentence.",
-		"checks":       "The result of each check. Its data depends on the check.",
-		"required":     "The requirements of the plan, and whether they were met.",
-		"machine":      "How busy the machine was during the run.",
-		"operations":   "The number of operations of clients, by outcome.",
-		"faults":       "The faults of capstan's own, and whether each was in force and felt.",
-		"availability": "Which share of the calls was answered, and how fast.",
-		"staleness":    "How old the values were that reads returned.",
-		"models":       "Which consistency models the history violates.",
-		"convergence":  "Whether and when the replicas agreed.",
-		"durability":   "Which acknowledged writes were lost.",
-		"recovery":     "How long the system took to answer again after each fault.",
-		"checked_ns":   "How long all checks took.",
-	}
-}
-
 // schemaOf returns the schema of the JSON that encoding/json writes for a type.
-func schemaOf(t reflect.Type, empty bool) schema {
+func (d fieldDocs) schemaOf(t reflect.Type, empty bool) schema {
 	text := reflect.TypeFor[encoding.TextMarshaler]()
 	switch {
 	case t == reflect.TypeFor[checker.Verdict]():
@@ -79,14 +64,14 @@ func schemaOf(t reflect.Type, empty bool) schema {
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
-		return schemaOf(t.Elem(), empty)
+		return d.schemaOf(t.Elem(), empty)
 	case reflect.Slice, reflect.Array:
-		return schema{"type": orNull("array"), "items": schemaOf(t.Elem(), false)}
+		return schema{"type": orNull("array"), "items": d.schemaOf(t.Elem(), false)}
 	case reflect.Map:
-		return schema{"type": orNull("object"), "additionalProperties": schemaOf(t.Elem(), false)}
+		return schema{"type": orNull("object"), "additionalProperties": d.schemaOf(t.Elem(), false)}
 	case reflect.Struct:
 		fields, required := schema{}, []string{}
-		addFields(t, fields, &required)
+		d.addFields(t, fields, &required)
 		return schema{"type": "object", "properties": fields, "required": required}
 	case reflect.String:
 		return schema{"type": "string"}
@@ -101,7 +86,7 @@ func schemaOf(t reflect.Type, empty bool) schema {
 }
 
 // addFields adds the fields of a struct and of its embedded structs.
-func addFields(t reflect.Type, fields schema, required *[]string) {
+func (d fieldDocs) addFields(t reflect.Type, fields schema, required *[]string) {
 	for i := range t.NumField() {
 		f := t.Field(i)
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
@@ -109,13 +94,18 @@ func addFields(t reflect.Type, fields schema, required *[]string) {
 		case name == "-" || !f.IsExported() && !f.Anonymous:
 			continue
 		case f.Anonymous && name == "":
-			addFields(f.Type, fields, required)
+			d.addFields(f.Type, fields, required)
 			continue
 		case name == "":
 			name = f.Name
 		}
 		may := strings.Contains(options, "omitempty") || strings.Contains(options, "omitzero")
-		fields[name] = schemaOf(f.Type, may)
+		field := d.schemaOf(f.Type, may)
+		if doc := d[t.String()][name]; doc != "" {
+			unit, _ := field["description"].(string)
+			field["description"] = strings.TrimSpace(doc + " " + unit)
+		}
+		fields[name] = field
 		if !may {
 			*required = append(*required, name)
 		}
