@@ -83,8 +83,9 @@ Without --model, capstan checks a run directory as its workload requires, or as
 	cmd.Flags().BoolVar(&o.NegativeBalances, "negative-balances", false, "bank: accounts may be below zero")
 	cmd.Flags().BoolVar(&o.NoDuplicates, "no-duplicates", false, "total-queue: no element may come out more often than it was enqueued")
 	cmd.Flags().StringVar(&certificate, "certificate", "", "write the linearization of each key to `FILE`, for 'capstan verify'")
-	cmd.Flags().DurationVar(&o.Timeout, "timeout", 2*time.Minute, "time limit for the check of each file; if the time runs out, the verdict is unknown")
-	cmd.Flags().StringVar(&f.memory, "memory", "4GiB", "memory limit of the check, not counting the history itself; if the check needs more, the verdict is unknown")
+	cmd.Flags().DurationVar(&o.Timeout, "timeout", 2*time.Minute, "`TIME` for the check of each file; if the time runs out, the verdict is unknown")
+	cmd.Flags().StringVar(&f.memory, "memory", "4GiB",
+		"`SIZE` of the memory for the check, not counting the history itself; if the check needs more, the verdict is unknown")
 	cmd.Flags().StringVar(&report, "report", "", "write a run directory `DIR` with report.html, results.json and junit.xml")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object per file, each on its own line")
 	return cmd
@@ -93,11 +94,13 @@ Without --model, capstan checks a run directory as its workload requires, or as
 // meaningFlags adds the flags that tell how to interpret the values of a history.
 func meaningFlags(f *pflag.FlagSet, o *recorded.Options) {
 	f.StringVar(&o.Init, "init", "", "initial `VALUE` of registers and counters, or the first elements of sets, lists and queues, as JSON or EDN; by key: {\"x\":5} (default: absent, empty)")
-	f.StringVar(&o.Nil, "nil", "", "meaning of a read that returned nil: `wildcard` = ignore it, as in Knossos; absent = the register had no value (default: absent, or wildcard with --init)")
+	f.StringVar(&o.Nil, "nil", "", "`MEANING` of a read that returned nil: wildcard = ignore it, as in Knossos; "+
+		"absent = the register had no value (default: absent, or wildcard with --init)")
 	f.StringToStringVar(&o.Rename, "rename", nil, "rename operations `OLD=NEW,...`, e.g. 0=get,1=put")
 	f.BoolVar(&o.AsWritten, "as-written", false, "judge a history even if it seems to mean something else than it says; otherwise capstan asks")
 	f.BoolVar(&o.TextNumbers, "text-numbers", false, "take a number that is written as a text, like \"83\", as the number")
-	f.StringVar(&o.FailedCAS, "failed-cas", "", "meaning of a failed cas: `drop` = ignore it; mismatch = the register had another value (default: mismatch if the recorded error proves it)")
+	f.StringVar(&o.FailedCAS, "failed-cas", "", "`MEANING` of a failed cas: drop = ignore it; "+
+		"mismatch = the register had another value (default: mismatch if the recorded error proves it)")
 }
 
 func registerFlags(f *pflag.FlagSet, o *recorded.Options, t *textFlags) {

@@ -50,7 +50,8 @@ func (f *planFlags) register(cmd *cobra.Command) {
 	fl.IntVar(&f.concurrency, "concurrency", d.Concurrency, "`NUMBER` of clients at a time")
 	fl.IntVar(&f.clientsFrom, "clients-from", 0, "`NUMBER` of pods over which the clients are spread, on Kubernetes (default: one)")
 	fl.IntVar(&f.opsPerKey, "ops-per-key", 0, "`NUMBER` of operations on a key before the clients use a new one (default: the workload's)")
-	fl.StringVar(&f.rate, "rate", fmt.Sprint(d.Rate), "`NUMBER` of operations a second over all clients; the latency of an operation counts from the time when it was due; 0: as many as the clients can send")
+	fl.StringVar(&f.rate, "rate", fmt.Sprint(d.Rate), "`NUMBER` of operations a second over all clients; 0: as many as they can send; "+
+		"the latencies of reports and requirements leave out the wait for a free client")
 	fl.DurationVar(&f.timeLimit, "time-limit", d.TimeLimit, "`TIME` during which clients send operations")
 	fl.StringVar(&f.seed, "seed", fmt.Sprint(d.Seed), "`SEED` of all random choices: a number, or the word random")
 	fl.DurationVar(&f.clientPause, "client-pause", 0, "`TIME` for which a client sometimes stops while it holds a lock, like a garbage collection (workload lock)")

@@ -50,6 +50,7 @@ same command again.`,
 				return withRunCode(err)
 			}
 			a.hide(s.Plan.Endpoint)
+			a.warnIfUntried(s)
 			stop, cancel := context.WithTimeout(a.stop, cmp.Or(limit, math.MaxInt64))
 			defer cancel()
 			err = a.hunt(h, hunt.Options{Runs: runs, Each: harness.Options{Stop: stop, Version: version(), Guard: guardRunData}})

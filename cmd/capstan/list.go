@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -13,59 +12,79 @@ import (
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
 	"github.com/capstan-dev/capstan/harness/catalog/parts"
-	"github.com/capstan-dev/capstan/harness/recorded"
 	"github.com/capstan-dev/capstan/internal/suggest"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/targets"
 )
 
 func (a *app) listCommand() *cobra.Command {
-	sections := []struct {
-		name string
-		list func(io.Writer)
-	}{
-		{"targets", func(w io.Writer) { listTargets(w, catalog.Targets()) }},
-		{"workloads", listWorkloads},
-		{"faults", listFaults},
-		{"checks", listChecks},
-	}
 	return &cobra.Command{
-		Use:       "list [targets|workloads|faults|checks|TARGET[/TOPOLOGY]|FILE]",
-		Short:     "List targets, workloads, faults and checks",
-		Long:      "Lists everything that capstan offers, or only one part of it. For a TARGET, or for a\nFILE that describes your own system, it shows what that system can do.",
-		ValidArgs: []string{"targets", "workloads", "faults", "checks"},
+		Use:   "list [all|targets|workloads|faults|checks|TARGET[/TOPOLOGY]|FILE]",
+		Short: "List targets, workloads, faults and checks",
+		Long: `Lists everything that capstan offers, or only one part of it. For a TARGET, or for a
+FILE that describes your own system, it shows what that system can do.
+
+Without an argument, a terminal gets only the names, and a pipe or a file gets all.`,
+		ValidArgs: append(listParts(), everything),
 		Args:      maxArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 1 {
-				if t, err := findTarget(args[0]); err != nil {
-					return err
-				} else if t != nil {
-					listTargets(a.out, []targets.Target{t})
-					return nil
-				}
+		RunE: func(_ *cobra.Command, args []string) error {
+			switch {
+			case len(args) == 0 && a.inTerminal:
+				listSummary(a.out)
+				return nil
+			case len(args) == 0 || args[0] == everything:
+				return listAll(a.out)
+			case slices.Contains(listParts(), args[0]):
+				return listPart(a.out, args[0])
 			}
-			if len(args) == 1 && !slices.Contains(cmd.ValidArgs, args[0]) {
-				names := slices.Clone(cmd.ValidArgs)
-				for _, t := range catalog.Targets() {
-					names = append(names, t.Name())
-				}
-				return usage("cannot list %q%s; there are: %s", args[0], suggest.Hint(args[0], names), strings.Join(names, ", "))
-			}
-			for i, s := range sections {
-				if len(args) == 1 && args[0] != s.name {
-					continue
-				}
-				if len(args) == 0 {
-					if i > 0 {
-						fmt.Fprintln(a.out)
-					}
-					fmt.Fprintf(a.out, "%s\n", strings.ToUpper(s.name))
-				}
-				s.list(a.out)
-			}
-			return nil
+			return listTarget(a.out, args[0])
 		},
 	}
+}
+
+func listParts() []string { return []string{"targets", "workloads", "faults", "checks"} }
+
+func listAll(w io.Writer) error {
+	for i, part := range listParts() {
+		if i > 0 {
+			fmt.Fprintln(w)
+		}
+		fmt.Fprintln(w, strings.ToUpper(part))
+		if err := listPart(w, part); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func listPart(w io.Writer, part string) error {
+	switch part {
+	case "targets":
+		listTargets(w, catalog.Targets())
+	case "workloads":
+		listWorkloads(w)
+	case "faults":
+		listFaults(w)
+	case "checks":
+		return listChecks(w, catalog.All())
+	}
+	return nil
+}
+
+func listTarget(w io.Writer, name string) error {
+	t, err := findTarget(name)
+	if err != nil {
+		return err
+	}
+	if t == nil {
+		names := append(listParts(), everything)
+		for _, t := range catalog.Targets() {
+			names = append(names, t.Name())
+		}
+		return usage("cannot list %q%s; there are: %s", name, suggest.Hint(name, names), strings.Join(names, ", "))
+	}
+	listTargets(w, []targets.Target{t})
+	return nil
 }
 
 // findTarget returns the target with a name, or the target that a file
@@ -173,17 +192,4 @@ func listFaults(w io.Writer) {
 	fmt.Fprintln(w, "\nNODES is one, minority, minority-third, majority, all, primary, primaries, non-primary, same (as in the step before), names of nodes, or roles.")
 	fmt.Fprintln(w, "FAULT + 2s FAULT lets the second fault join the first, 2 s after that was in force. FAULT 5s @12s happens once; instead of a time, @leader-change,")
 	fmt.Fprintln(w, "@op:1000 and @info:5 wait for that moment. FAULT 5s every 10s recurs; jitter 0, from 20s and until 40s may follow.")
-}
-
-func listChecks(w io.Writer) {
-	fmt.Fprintln(w, "linearizable\n    per key, with a linearization or a minimal witness")
-	fmt.Fprintln(w, "regular\n    if the system promises no more: reads return the latest acknowledged value, or one that is being written")
-	fmt.Fprintln(w, "set\n    lost, stale, duplicated, phantom and never-read elements")
-	fmt.Fprintln(w, "counter\n    lost and duplicated increments, non-monotonic reads")
-	fmt.Fprintln(w, "faults\n    of each kind a fault was in force, and all were healed, or the run is unknown")
-	fmt.Fprintln(w, "strength\n    enough operations, concurrency, and reads after the heal, or the run is unknown")
-	fmt.Fprintln(w, "\nmodels for `capstan check --model`:")
-	for _, m := range recorded.Models() {
-		fmt.Fprintf(w, "%s\n    %s\n", m.Name, m.Doc)
-	}
 }

@@ -127,6 +127,8 @@ type app struct {
 	// data is stdout for what is no text of capstan: an archive, or the output of a shell.
 	data io.Writer
 	args []string
+	// inTerminal means that a person reads `out`, and no script.
+	inTerminal bool
 	// waitsForPipes means that no time limit applies while another program writes a history.
 	waitsForPipes bool
 	// hide makes sure that the secrets of an endpoint never appear
@@ -153,8 +155,9 @@ func execute(args []string, out, errOut io.Writer) (code int) {
 	defer shown.text.flush()
 	defer text.flush()
 	data := stdoutWriter{result, shown, nil}
+	inTerminal := writesToTerminal(out)
 	out, errOut = stdoutWriter{text, shown, widthOf(out)}, shown
-	a := &app{out: out, data: data, err: shown, args: args, hide: func(e plan.Endpoint) {
+	a := &app{out: out, data: data, err: shown, args: args, inTerminal: inTerminal, hide: func(e plan.Endpoint) {
 		result.hide(e)
 		told.hide(e)
 	}, mask: told.maskSecrets}
@@ -316,7 +319,7 @@ After several runs, the exit code is that of the worst run.`,
 			for _, c := range cmd.Commands() {
 				names = append(names, c.Name())
 			}
-			return usage("unknown command %q%s; see `capstan help`", args[0], suggest.Hint(args[0], names))
+			return usage("unknown command %q%s; see `capstan help all`", args[0], suggest.Hint(args[0], names))
 		},
 	}
 	for _, g := range []struct {
@@ -334,6 +337,7 @@ After several runs, the exit code is that of the worst run.`,
 			root.AddCommand(c)
 		}
 	}
+	shortenHelp(root)
 	root.SetFlagErrorFunc(flagError)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return checkEmptyFlags(cmd.Flags()) }
 	return root

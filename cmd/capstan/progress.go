@@ -48,15 +48,19 @@ func newScreen(w, to io.Writer, args ...string) *screen {
 	return &screen{w: w, text: newTextWriter(w, args), start: time.Now(), width: widthOf(to)}
 }
 
+func writesToTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
 // widthOf returns a function that returns the number of columns of a terminal.
 // widthOf returns nil if w is not a terminal.
 func widthOf(w io.Writer) func() int {
-	f, ok := w.(*os.File)
-	if !ok || !term.IsTerminal(int(f.Fd())) || os.Getenv("TERM") == "dumb" {
+	if !writesToTerminal(w) || os.Getenv("TERM") == "dumb" {
 		return nil
 	}
 	return func() int {
-		columns, _, err := term.GetSize(int(f.Fd()))
+		columns, _, err := term.GetSize(int(w.(*os.File).Fd()))
 		if err != nil {
 			return 80
 		}

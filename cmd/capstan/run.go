@@ -118,6 +118,7 @@ func (a *app) run(s harness.Experiment, o harness.Options, p printer) error {
 func (a *app) performRun(s harness.Experiment, o harness.Options) (reports.Run, error) {
 	a.holding.Store(true)
 	a.hide(s.Plan.Endpoint)
+	a.warnIfUntried(s)
 	if o.Progress == nil {
 		p := a.err.followRun("")
 		defer p.close()

@@ -110,6 +110,7 @@ func (a *app) startCluster(s harness.Experiment, name string) error {
 		return withCode(exitUsage, err)
 	}
 	defer l.Close()
+	a.warnIfUntried(s)
 	boot, cancel := context.WithTimeout(a.stop, s.Plan.BootTimeout)
 	defer cancel()
 	p := a.err.followRun("")
