@@ -24,33 +24,33 @@ type value[T any] struct {
 // planFields returns the fields of a plan file, in their usual order.
 func planFields() []field[Plan] {
 	return []field[Plan]{
-		{"extends", "Path of a plan file from which this one takes all fields that it does not have itself. It is relative to this file. The entries of level, require and vary are merged; every other field replaces that of the other file.", value[Plan]{
+		{"extends", "A plan file, relative to this one, that gives the missing fields. The entries of level, require and vary are merged.", value[Plan]{
 			text(), func(*decoder, *yaml.Node, string, *Plan) {}}}, // the parser reads this field before all others
-		{"format", "Version of the format of this file. A plan without it can have the words of every version.", value[Plan]{
+		{"format", "Version of the file's format. Without it, the words of every version work.", value[Plan]{
 			schema{"type": "integer", "minimum": 1, "maximum": formatVersion}, func(d *decoder, n *yaml.Node, at string, _ *Plan) { d.readInteger(n, at, 1, formatVersion) }}},
 		{"title", "What the plan is to show, in one sentence.", name(func(p *Plan) *string { return &p.Title })},
 		{"expect", "The result that the plan expects. Another result is a failure.", oneOf(Expectations(), func(p *Plan) *string { return &p.Expect })},
-		{"require", "What the run must keep. If it does not, the exit code is 4. Example: {p99: 200ms, available: {majority: 99%}}", value[Plan]{
+		{"require", "Bounds for measured figures, like {p99: 200ms}. If one is missed, the exit code is 4.", value[Plan]{
 			requireSchema(), func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Require = d.readRequirements(n, at, p.Require) }}},
-		{"stop", "When the run ends early: if it misses one of these bounds for some time, by default 10s. Example: {p99: 2s, available: {majority: 50%}, for: 10s}", value[Plan]{
+		{"stop", "Bounds that end the run early if it misses one for some time, like {p99: 2s, for: 10s}.", value[Plan]{
 			stopSchema(), func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Stop, p.StopFor = d.readStop(n, at) }}},
-		{"target", "The system to test: TARGET, TARGET/TOPOLOGY, or a file that describes a system of your own. The path of the file is relative to this file, or to the folder of the command.", value[Plan]{
+		{"target", "The system to test: TARGET, TARGET/TOPOLOGY, or the path of a system file, relative to this file or to the folder of the command.", value[Plan]{
 			text(), func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Target = d.readTarget(n, at) }}},
-		{"image", "Container image of the servers, like redis:7.2. The default is that of the target.", name(func(p *Plan) *string { return &p.Image })},
-		{"version", "Release of the servers, like 7.2 or v3.5.4, instead of an image. The default is that of the target.", name(func(p *Plan) *string { return &p.Version })},
-		{"on", "The engine that runs the nodes. The default is docker.", oneOf(Engines(), func(p *Plan) *string { return &p.On })},
-		{"context", "Context of Kubernetes. The default is that of kubectl.", name(func(p *Plan) *string { return &p.Context })},
-		{"namespace", "Namespace of Kubernetes. The default is that of kubectl.", name(func(p *Plan) *string { return &p.Namespace })},
+		{"image", "Container image of the servers, like redis:7.2. Default: the target's.", name(func(p *Plan) *string { return &p.Image })},
+		{"version", "Release of the servers, like 7.2 or v3.5.4, instead of an image.", name(func(p *Plan) *string { return &p.Version })},
+		{"on", "The engine that runs the nodes. Default: docker.", oneOf(Engines(), func(p *Plan) *string { return &p.On })},
+		{"context", "Context of Kubernetes. Default: kubectl's.", name(func(p *Plan) *string { return &p.Context })},
+		{"namespace", "Namespace of Kubernetes. Default: kubectl's.", name(func(p *Plan) *string { return &p.Namespace })},
 		{"agent-image", "Image of capstan's agents on Kubernetes.", name(func(p *Plan) *string { return &p.AgentImage })},
-		{"nodes", "Number of nodes. The default is that of the topology.", integer(1, 1000, func(p *Plan) *int { return &p.Nodes })},
-		{"workload", "What the clients do, and which checks their history gets. The default is the first workload that the target can do.", name(func(p *Plan) *string { return &p.Workload })},
-		{"level", "The consistency settings of the target, in its own words.", value[Plan]{
+		{"nodes", "Number of nodes. Default: the topology's.", integer(1, 1000, func(p *Plan) *int { return &p.Nodes })},
+		{"workload", "What the clients do, and which checks their history gets. Default: the target's first.", name(func(p *Plan) *string { return &p.Workload })},
+		{"level", "Settings of the target, in its own words, like {read: replica}.", value[Plan]{
 			// If the schema allowed booleans here, editors would suggest true.
 			// Without booleans, editors suggest only the values of the target.
 			schema{"type": "object", "additionalProperties": schema{"not": schema{"type": []string{"array", "object", "null"}}}},
 			func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Level = d.readLevels(n, at, p.Level) }}},
-		{"ops-per-key", "Number of operations on a key before the clients use a new one. The default is that of the workload.", integer(1, 1e6, func(p *Plan) *int { return &p.OpsPerKey })},
-		{"clients-from", "Number of pods over which the clients are spread, on Kubernetes. The default is one.", integer(1, 100, func(p *Plan) *int { return &p.ClientsFrom })},
+		{"ops-per-key", "Operations on a key before the clients use a new one. Default: the workload's.", integer(1, 1e6, func(p *Plan) *int { return &p.OpsPerKey })},
+		{"clients-from", "Number of pods over which the clients are spread, on Kubernetes. Default: 1.", integer(1, 100, func(p *Plan) *int { return &p.ClientsFrom })},
 		{"concurrency", "Number of clients at the same time.", integer(1, 100000, func(p *Plan) *int { return &p.Concurrency })},
 		{"rate", "Operations per second of all clients together. 0 means as many as they can do.", value[Plan]{
 			schema{"anyOf": []schema{{"type": "number", "minimum": 0, "maximum": maxRate}, {"type": "string", "pattern": `^[0-9]+(\.[0-9]+)?(/s)?$`}}},
@@ -64,21 +64,21 @@ func planFields() []field[Plan] {
 		{"check-memory", "Memory that the checks may use.", size(func(p *Plan) *int64 { return &p.CheckMemory })},
 		{"seed", "Seed of everything that is random. The same seed gives the same faults and operations.", value[Plan]{
 			schema{"type": []string{"integer", "string"}, "minimum": 0, "pattern": "^[0-9]+$"}, func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Seed = d.readSeed(n, at) }}},
-		{"disk", "Kind of disk for the data of the nodes. The default is what the faults need.", oneOf(Disks(), func(p *Plan) *string { return &p.Disk })},
-		{"node-memory", "Memory of each node. The default is that of the target.", size(func(p *Plan) *int64 { return &p.NodeMemory })},
-		{"node-cpus", "CPUs that each node may use. The default is that of the target.", value[Plan]{
+		{"disk", "Kind of disk for the data of the nodes. Default: what the faults need.", oneOf(Disks(), func(p *Plan) *string { return &p.Disk })},
+		{"node-memory", "Memory of each node, like 512MiB. Default: the target's.", size(func(p *Plan) *int64 { return &p.NodeMemory })},
+		{"node-cpus", "CPUs that each node may use, like 0.5. Default: the target's.", value[Plan]{
 			schema{"type": "number", "minimum": minCPUs, "maximum": maxCPUs}, func(d *decoder, n *yaml.Node, at string, p *Plan) { p.NodeCPUs = d.readCPUs(n, at) }}},
-		{"endpoint", "Address of a system that runs already, for targets that allow it, or a list with one address for each node. ${NAME} and ${file:PATH} stand for secrets.", value[Plan]{
+		{"endpoint", "Address of a system that runs already, or a list with one for each node. ${NAME} and ${file:PATH} stand for secrets.", value[Plan]{
 			schema{"anyOf": []schema{text(), {"type": "array", "minItems": 1, "items": text()}}},
 			func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Endpoint = d.readEndpoint(n, at) }}},
-		{"vary", "Makes the plan a matrix: one run for each combination of the values. Each entry is a field of the plan, level.NAME or fault, with a list of values.", value[Plan]{
+		{"vary", "Makes the plan a matrix: one run for each combination of the values. Keys are fields, level.NAME or fault: {level.read: [ONE, QUORUM], fault: [none, partition]}.", value[Plan]{
 			schema{}, func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Vary = d.readAxes(n, at, p.Vary) }}},
-		{"exclude", "Combinations of vary that are not run. An entry excludes all combinations that have its values.", value[Plan]{
+		{"exclude", "Leaves out the runs of vary that have all values of an entry, like {level.read: ONE, fault: none}.", value[Plan]{
 			schema{}, func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Exclude = d.readChoices(n, at) }}},
-		{"include", "Runs in addition to those of vary. Each entry is the plan with other values of some fields.", value[Plan]{
+		{"include", "Adds a run for each entry, like {nodes: 7, expect: violation}, with these values.", value[Plan]{
 			schema{}, func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Include = d.readChoices(n, at) }}},
 		{"repeat", "How often each run is made, each time with another seed.", integer(1, maxCells, func(p *Plan) *int { return &p.Repeat })},
-		{"faults", "The faults and their times. [] means none. The default is a partition, again and again.", value[Plan]{
+		{"faults", "The faults and their times. [] means none. Default: a recurring partition.", value[Plan]{
 			faultsSchema(), func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Faults = d.readFaults(n, at) }}},
 	}
 }

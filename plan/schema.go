@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"gopkg.in/yaml.v3"
 )
@@ -102,7 +101,7 @@ func addDefaults(fields map[string]schema) error {
 		return fmt.Errorf("read the default plan: %w", err)
 	}
 	for name, v := range values {
-		if v != "" && name != "faults" {
+		if v != "" && name != "faults" && name != "format" {
 			fields[name]["default"] = v
 		}
 	}
@@ -166,12 +165,12 @@ func requireSchema() schema {
 		return schema{"description": doc, "anyOf": []schema{v, {"type": "object", "minProperties": 1, "additionalProperties": v}}}
 	}
 	all := map[string]schema{
-		Available: each(share, "Least share of the calls that are answered: of all calls, or of each named side during faults, like {majority: 99%}."),
-		Staleness: {"description": "Greatest age of a value that a read returns after it was replaced.", "type": "string", "pattern": durationPattern},
-		Outage:    {"description": "Longest time during which clients send calls and no client gets an answer.", "type": "string", "pattern": durationPattern},
+		Available: each(share, "Least share of answered calls: 99% for the whole run, or {majority: 99%} for a side during faults."),
+		Staleness: {"description": "Greatest age of a value that a read returns, counted from its replacement. Only in require.", "type": "string", "pattern": durationPattern},
+		Outage:    {"description": "Longest time during which clients send calls and none gets an answer. Only in require.", "type": "string", "pattern": durationPattern},
 	}
 	for _, q := range latencyFigures() {
-		all[q] = each(time, strings.ToUpper(q[:1])+q[1:]+" of the latency: of each operation, or of the named ones, like {read: 50ms}.")
+		all[q] = each(time, "Greatest latency of successful calls at this percentile: 200ms for each operation, or {read: 50ms}.")
 	}
 	return schema{"type": "object", "properties": all, "additionalProperties": false}
 }
@@ -183,7 +182,7 @@ func stopSchema() schema {
 	all := s["properties"].(map[string]schema)
 	delete(all, Staleness)
 	delete(all, Outage)
-	all["for"] = schema{"description": "How long the run may miss a bound before it ends.", "type": "string", "pattern": durationPattern, "default": defaultStopFor.String()}
+	all["for"] = schema{"description": "How long the run may miss a bound. Only in stop.", "type": "string", "pattern": durationPattern, "default": defaultStopFor.String()}
 	s["minProperties"], s["not"] = 1, schema{"required": []string{"for"}, "maxProperties": 1}
 	return s
 }

@@ -1,0 +1,46 @@
+# The fields of a system file, as docs/reference.md describes them. TestReference in cmd/capstan writes that
+# page, and fails if the reader takes other fields than these. A key can name several fields.
+
+file:
+  about: One line for `capstan list`.
+  image, build: capstan starts containers of this image, or of the Dockerfile in this folder.
+  conda, debian, go: >-
+    What to build from if the `image` cannot be had: a package of conda-forge like `mongodb=8.0` (needs `micromamba`),
+    packages of Debian 12, or a main package of Go like `example.org/kv@v1.2.0`.
+  compose, services: The nodes are these services of a Compose file, or of a list of files.
+  pods: The nodes are the [pods](kubernetes.md) with these labels.
+  endpoints: The nodes run already, at these URLs. The only fault is `clients`.
+  nodes, memory: How many containers capstan starts (default 1), and the memory limit of each.
+  entrypoint, command, env: As in Docker, with [variables](own.md#where-the-nodes-run).
+  files: "Files to copy into each container: `{/kv: kv}`."
+  data: The folders that disk faults hit.
+  logs: Log files in the containers, besides what they print.
+  roles: Groups of nodes to which no client connects.
+  port: The port at which the nodes answer.
+  url: How clients connect, if not by plain HTTP, like `grpc://${address}`.
+  headers: Headers of every request.
+  ready: >-
+    A request that succeeds once a node is ready. It can end with a condition: `-> state=up`, or `-> =ONLINE` for the
+    whole answer, which in SQL and Redis is the first value.
+  leader: A request whose result names the leader, or whose condition only the leader meets; for faults on the `primary`.
+  setup, cleanup: "[Requests before and after the run](own.md#before-and-after-a-run)."
+  register, set, counter, bank, lock, ids, append, wr: The [requests](own.md#requests) of this workload.
+  log, queue: Refused; these workloads need a `client`.
+  ok, fail, unmet, error: "[What an answer means](own.md#what-an-answer-means)."
+  sql: "`postgres` or `mysql`: all SQL workloads, without requests."
+  client, workloads: The command of a [client program](own.md#a-client-program), and what it can do.
+  levels: >-
+    Settings with their values, the default first: `{quorum: ["false", "true"]}`. Requests use `{quorum}`, commands
+    `${quorum}`, and `--level quorum=true` chooses.
+  variants: >-
+    Changes of other fields; `null` removes one. `{quorum=true: {register: ...}}` is for a value of a level.
+    `{three: {}, single: {nodes: 1}}` makes topologies, which can also change nodes, levels and promises. The first is
+    the default, and `kv.yaml/single` chooses another.
+  claim: The promised model, or one for each `LEVEL=VALUE`.
+  promises: A list instead of `claim`. The first entry that fits counts.
+
+promise:
+  when: The values of levels, or the `workload`, for which the entry counts.
+  model: What is promised. Without it, nothing is.
+  except: The faults that end the promise.
+  source, condition: Texts for the report.
