@@ -4,14 +4,14 @@ import (
 	_ "embed"
 	"encoding"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
 	"time"
 
-	"gopkg.in/yaml.v3"
-
 	"github.com/capstan-dev/capstan/checker"
+	"github.com/capstan-dev/capstan/plan/yamlnode"
 )
 
 // schema is a JSON schema, draft 7.
@@ -23,11 +23,22 @@ var fieldsFile []byte
 // fieldDocs has the description of each field of results.json, by its Go type and its name in JSON.
 type fieldDocs map[string]map[string]string
 
+func readFieldDocs() (fieldDocs, error) {
+	r := yamlnode.Reader{File: "fields.yaml"}
+	root, err := yamlnode.ReadFile(r.File, fieldsFile)
+	if err != nil {
+		return nil, err
+	}
+	docs := fieldDocs{}
+	r.Each(root, func(goType string, _, fields yamlnode.Field) { docs[goType] = r.Map(fields) })
+	return docs, errors.Join(r.Errs...)
+}
+
 // Schema returns the JSON schema of results.json. The schema is derived from
 // the Go types, and describes each field.
 func Schema() ([]byte, error) {
-	var docs fieldDocs
-	if err := yaml.Unmarshal(fieldsFile, &docs); err != nil {
+	docs, err := readFieldDocs()
+	if err != nil {
 		return nil, fmt.Errorf("read the descriptions of results.json: %w", err)
 	}
 	root := docs.schemaOf(reflect.TypeFor[Results](), false)

@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
-
-	"gopkg.in/yaml.v3"
 )
 
 // describedSchema is the part of a JSON schema that leads to all descriptions.
@@ -45,8 +43,8 @@ func TestSchemaDescribesEveryField(t *testing.T) {
 		}
 	})
 
-	var docs fieldDocs
-	if err := yaml.Unmarshal(fieldsFile, &docs); err != nil {
+	docs, err := readFieldDocs()
+	if err != nil {
 		t.Fatal(err)
 	}
 	for goType, fields := range docs {
