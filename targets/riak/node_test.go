@@ -131,7 +131,7 @@ func (n *standIn) command(w http.ResponseWriter, r *http.Request, node string) {
 func image(t *testing.T, e *docker.Engine) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), erlang)
-	build := exec.Command("go", "test", "-c", "-trimpath", "-ldflags=-s -w", "-o", file, ".")
+	build := exec.Command("go", "test", "-c", "-ldflags=-s -w", "-o", file, ".")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the node: %v\n%s", err, out)
