@@ -35,13 +35,12 @@ const (
 // user. The machines of this cluster have clocks that differ by 1000 s.
 func TestKubernetes(t *testing.T) {
 	testneeds.Asked(t, testneeds.Kubernetes)
-	program := prepareCluster(t)
+	program := prepareCluster(t, etcd.Target{}, postgres.Target{}, redis.Target{})
 	in := func(test func(*namespace)) func(*testing.T) {
 		return func(t *testing.T) { test(newNamespace(t, program)) }
 	}
 	t.Run("whole cluster", func(t *testing.T) {
 		for name, test := range map[string]func(*testing.T){
-			"planted bug":    in(testPlantedBug),
 			"all faults":     in(testFaultsOnPods),
 			"replaced pod":   in(testReplacedPod),
 			"killed harness": in(testKilledHarness),
@@ -64,8 +63,14 @@ func TestKubernetes(t *testing.T) {
 	t.Run("random kills", in(testRandomKills))
 }
 
-// prepareCluster copies the images to the machines, and returns the path of capstan.
-func prepareCluster(t *testing.T) string {
+// TestKubernetesFindsPlantedBug is one whole run on the same cluster. It needs no image of a database, and so is quick.
+func TestKubernetesFindsPlantedBug(t *testing.T) {
+	testneeds.Asked(t, testneeds.Kubernetes)
+	testPlantedBug(newNamespace(t, prepareCluster(t)))
+}
+
+// prepareCluster copies the images of the agent, the store and the targets to the machines, and returns the path of capstan.
+func prepareCluster(t *testing.T, builtIn ...targets.Images) string {
 	env := regexp.MustCompile(`KUBECONFIG=(\S+) PATH=\$PATH:(\S+)`).FindStringSubmatch(commandOutput(t, "", clusterScript, "env"))
 	t.Setenv("KUBECONFIG", env[1])
 	t.Setenv("PATH", env[2]+string(os.PathListSeparator)+os.Getenv("PATH"))
@@ -80,7 +85,7 @@ func prepareCluster(t *testing.T) string {
 	targettest.Must(t, err)
 	defer engine.Close()
 	load := []string{"load", testAgentImage, "capstan-test-kv:latest"}
-	for _, target := range []targets.Images{etcd.Target{}, postgres.Target{}, redis.Target{}} {
+	for _, target := range builtIn {
 		image, err := engine.EnsureImage(t.Context(), target.Images()[0])
 		targettest.Must(t, err)
 		load = append(load, image.Ref)
