@@ -13,6 +13,7 @@ import (
 // nodes.
 func Clients() Kind {
 	return Kind{Name: "clients", Doc: "cut the links between the clients and nodes; the nodes still reach each other; way: in cuts requests, out cuts answers" + cutDoc,
+		Needs: ClientLinks, Effects: CutsClients,
 		Params: append([]Param{nodesParam("of", "")}, cutParams("in", "out", "both")...),
 		make: func(name string, v values) (Fault, error) {
 			return clients{name: name, spec: v.nodes("of"), cutOptions: readCut(v)}, nil

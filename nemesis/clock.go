@@ -13,7 +13,8 @@ import (
 // Clock returns the fault kind that shifts the wall clock of nodes.
 func Clock() Kind {
 	return Kind{Name: "clock",
-		Doc:    "shift the wall clock of nodes by an offset; without an offset, by a random one from 0.1 s to 100 s in either direction (log-uniform)",
+		Doc:   "shift the wall clock of nodes by an offset; without an offset, by a random one from 0.1 s to 100 s in either direction (log-uniform)",
+		Needs: Clocks, Effects: ShiftsClock,
 		Params: []Param{nodesParam("of", ""), signedParam("offset", "")},
 		make: func(name string, v values) (Fault, error) {
 			offset := v.duration("offset")
@@ -77,6 +78,7 @@ func (f clock) Resolve(ctx context.Context, c *cluster.Cluster, rng *rand.Rand, 
 // Jump returns the fault kind that makes wall clocks jump repeatedly.
 func Jump() Kind {
 	return Kind{Name: "jump", Doc: "make the wall clock of nodes jump repeatedly, in either direction; the distances and the times between jumps are exponentially distributed, with means mean and every",
+		Needs: Clocks, Effects: ShiftsClock,
 		Params: []Param{nodesParam("of", ""), durationParam("mean", "1s"), durationParam("every", "1s")},
 		make: func(name string, v values) (Fault, error) {
 			mean, every := v.duration("mean"), v.duration("every")
@@ -118,6 +120,7 @@ func jumpScript(draw func(*rand.Rand) cluster.Skew, every time.Duration) func([]
 // and the true time.
 func Strobe() Kind {
 	return Kind{Name: "strobe", Doc: "switch the wall clock of nodes between an offset and the true time, at the interval every",
+		Needs: Clocks, Effects: ShiftsClock,
 		Params: []Param{nodesParam("of", ""), signedParam("offset", "200ms"), durationParam("every", "50ms")},
 		make: func(name string, v values) (Fault, error) {
 			offset, every := v.duration("offset"), v.duration("every")
@@ -164,6 +167,7 @@ func strobeScript(every time.Duration) func([]string, map[string]cluster.Skew) f
 // Drift returns the fault kind that makes wall clocks run too fast or too slow.
 func Drift() Kind {
 	return Kind{Name: "drift", Doc: "make the wall clock of nodes too fast or too slow; rate: seconds gained per second, negative to lose time",
+		Needs: Clocks, Effects: ShiftsClock,
 		Params: []Param{nodesParam("of", ""), numberParam("rate", "0.1", -0.9, 100)},
 		make: func(name string, v values) (Fault, error) {
 			rate := v.number("rate")

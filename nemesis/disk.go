@@ -12,40 +12,44 @@ import (
 
 // DiskFull returns the fault kind that makes writes fail for lack of space.
 func DiskFull() Kind {
-	return diskKind("disk-full", "make every write that needs space fail with ENOSPC",
+	return diskKind(Kind{Name: "disk-full", Doc: "make every write that needs space fail with ENOSPC",
+		Needs: DiskErrors, Effects: RefusesWrites},
 		func(values) cluster.Disk { return cluster.Disk{Full: true} }, nodesParam("of", ""))
 }
 
 // DiskReadOnly returns the fault kind that makes all writes fail.
 func DiskReadOnly() Kind {
-	return diskKind("disk-readonly", "make every write fail with EROFS",
+	return diskKind(Kind{Name: "disk-readonly", Doc: "make every write fail with EROFS", Needs: DiskErrors, Effects: RefusesWrites},
 		func(values) cluster.Disk { return cluster.Disk{ReadOnly: true} }, nodesParam("of", ""))
 }
 
 // DiskSlow returns the fault kind that makes disks slow.
 func DiskSlow() Kind {
-	return diskKind("disk-slow", "add a delay to each read, write and sync",
+	return diskKind(Kind{Name: "disk-slow", Doc: "add a delay to each read, write and sync", Needs: Disks, Effects: SlowsDisk},
 		func(v values) cluster.Disk { return cluster.Disk{Delay: v.duration("delay")} },
 		durationParam("delay", "10ms"), nodesParam("of", ""))
 }
 
 // DiskError returns the fault kind that makes disk operations fail at random.
 func DiskError() Kind {
-	return diskKind("disk-error", "make reads, writes and syncs fail with EIO at random",
+	return diskKind(Kind{Name: "disk-error", Doc: "make reads, writes and syncs fail with EIO at random",
+		Needs: DiskErrors, Effects: FailsDisk},
 		func(v values) cluster.Disk {
 			return cluster.Disk{ReadErrors: v.number("read"), WriteErrors: v.number("write"), SyncErrors: v.number("sync")}
 		},
 		nodesParam("of", ""), chanceParam("read", "0"), chanceParam("write", "0"), chanceParam("sync", "0.1"))
 }
 
-func diskKind(name, doc string, state func(values) cluster.Disk, params ...Param) Kind {
-	return Kind{Name: name, Doc: doc, Params: params, Disk: "fuse", make: func(text string, v values) (Fault, error) {
+func diskKind(k Kind, state func(values) cluster.Disk, params ...Param) Kind {
+	k.Params, k.Disk = params, "fuse"
+	k.make = func(text string, v values) (Fault, error) {
 		f := disk{name: text, spec: v.nodes("of"), state: state(v)}
 		if f.state == (cluster.Disk{}) {
 			return nil, errors.New("it would have no effect")
 		}
 		return f, nil
-	}}
+	}
+	return k
 }
 
 type disk struct {
@@ -74,6 +78,7 @@ func DiskDamage() Kind {
 	return Kind{Name: "disk-damage",
 		Doc: "flip bits in the data files of nodes, or truncate them; files: a pattern like *.wal; " +
 			"the damage cannot be undone: the heal replaces the nodes if the system supports that, and otherwise leaves them as they are",
+		Needs: Files, Effects: DamagesData,
 		Params: []Param{nodesParam("of", "minority"), wholeParam("flips", "1", 0, 1_000_000), sizeParam("truncate", ""), textParam("files", "PATTERN", "")},
 		make: func(name string, v values) (Fault, error) {
 			f := damage{name: name, spec: v.nodes("of"), what: cluster.Damage{

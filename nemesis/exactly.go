@@ -24,7 +24,7 @@ func RecordedFault(kinds []Kind, w history.Window) string {
 		return w.Fault
 	}
 	switch {
-	case k.Name == "partition" && len(w.Cut) > 0:
+	case k.hasParam("shape") && len(w.Cut) > 0:
 		links := make([]cluster.Link, len(w.Cut))
 		for i, l := range w.Cut {
 			links[i] = cluster.Link{From: l[0], To: l[1]}
@@ -34,7 +34,7 @@ func RecordedFault(kinds []Kind, w history.Window) string {
 			texts["shape"] = groups
 		}
 		delete(texts, "way")
-	case len(w.Nodes) > 0 && slices.ContainsFunc(k.Params, func(p Param) bool { return p.Name == "of" }):
+	case len(w.Nodes) > 0 && k.hasParam("of"):
 		texts["of"] = strings.Join(w.Nodes, " ")
 	}
 	text := k.canonical(texts)

@@ -14,6 +14,7 @@ import (
 // nodes. The chosen nodes still reach each other.
 func Isolate() Kind {
 	return Kind{Name: "isolate", Doc: "cut nodes off from all others" + cutDoc,
+		Needs: PeerLinks, Effects: CutsPeers,
 		Params: append([]Param{nodesParam("of", "")}, cutParams("in", "out", "both")...),
 		make: func(name string, v values) (Fault, error) {
 			return isolate{name: name, spec: v.nodes("of"), cutOptions: readCut(v)}, nil

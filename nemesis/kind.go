@@ -1,23 +1,30 @@
 package nemesis
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/plan"
 )
 
 // Kind is a kind of fault, such as kill. Faults of the same kind differ in
-// their arguments.
+// their arguments. NewKind makes a new one. A copy of a kind may get another name.
 type Kind struct {
 	Name, Doc string
 	// Params are the parameters of this kind. The first argument may be given
 	// without its name: NAME:VALUE or NAME(VALUE).
 	Params []Param
-	// Disk is the kind of disk that the fault needs, one of plan.Disks. Disk is
-	// empty if the fault works with any disk.
+	// Needs decides which targets and engines offer the kind, and what they prepare.
+	Needs Powers
+	// Effects decides which promises the kind ends, and whether another run can use
+	// the cluster.
+	Effects Effects
+	// Disk is the kind of disk that the fault needs, one of plan.Disks. If Disk is
+	// empty, capstan chooses one that has the powers in Needs.
 	Disk string
 	// nodes are the names and roles of the cluster's nodes if they are known, see ForNodes.
 	nodes []string
@@ -53,6 +60,26 @@ func ForNumbered(kinds []Kind, n int) []Kind {
 	return kinds
 }
 
+// check returns an error if the program that made the kind has made a mistake.
+func (k Kind) check() error {
+	if k.make == nil {
+		return fmt.Errorf("fault %s does not say what it does; want a kind from nemesis.NewKind, with a function", k.Name)
+	}
+	if k.Disk != "" && !slices.Contains(plan.Disks(), k.Disk) {
+		return fmt.Errorf("fault %s needs the unknown disk %q; there are: %s", k.Name, k.Disk, strings.Join(plan.Disks(), ", "))
+	}
+	for i, p := range k.Params {
+		if p.Name == "" || slices.ContainsFunc(k.Params[:i], func(o Param) bool { return o.Name == p.Name }) {
+			return fmt.Errorf("parameter %d of fault %s has the name %q; want a name of its own", i+1, k.Name, p.Name)
+		}
+	}
+	return nil
+}
+
+func (k Kind) hasParam(name string) bool {
+	return slices.ContainsFunc(k.Params, func(p Param) bool { return p.Name == name })
+}
+
 // checkNumbers returns an error if a text names a node like n9, and the cluster
 // has fewer nodes.
 func (k Kind) checkNumbers(text string) error {
@@ -78,7 +105,7 @@ func (k Kind) Usage() string {
 	}
 	var all []string
 	for i, p := range k.Params {
-		what := p.What
+		what := cmp.Or(p.What, "TEXT")
 		if len(p.Words) > 0 {
 			what = strings.Join(p.Words, "|")
 		}

@@ -47,11 +47,13 @@ func Reorder() Kind {
 
 // Corrupt returns the fault kind that flips bits in packets.
 func Corrupt() Kind {
-	return shapeKind("corrupt", "flip a bit in packets at random; disguise: correct the checksums, so that the packets are not dropped",
+	k := shapeKind("corrupt", "flip a bit in packets at random; disguise: correct the checksums, so that the packets are not dropped",
 		func(v values) cluster.Shape {
 			return cluster.Shape{Corrupt: v.number("corrupt"), Disguise: v.flag("disguise")}
 		},
 		chanceParam("corrupt", "0.01"), flagParam("disguise"))
+	k.Effects |= LeavesTraces // a server may have stored a corrupted message
+	return k
 }
 
 // Rate returns the fault kind that limits the bandwidth.
@@ -65,6 +67,7 @@ func shapeKind(name, doc string, shape func(values) cluster.Shape, params ...Par
 	return Kind{Name: name,
 		Doc: doc + ". of: only links of these nodes with others, way: into or out of them; " +
 			"between=NODES..NODES: only links between these and those, clients among them; default: all links between nodes",
+		Needs: Traffic, Effects: DisturbsTraffic,
 		Params: append(params, nodesParam("of", ""), betweenParam(), wordParam("way", "", "in", "out", "both")),
 		make: func(text string, v values) (Fault, error) {
 			f := shaped{name: text, shape: shape(v), links: linkSpec{of: v.nodes("of"), ends: v.text("between"), way: v.text("way")}}

@@ -20,6 +20,7 @@ func Machine() Kind {
 		return spec, string(spec), err
 	}}
 	return Kind{Name: "machine", Doc: "on Kubernetes: cut off a machine with all its nodes; of: its name, or nodes that run on it" + cutDoc,
+		Needs: PeerLinks | Machines, Effects: CutsPeers,
 		Params: append([]Param{of}, cutParams("in", "out", "both")...),
 		make: func(name string, v values) (Fault, error) {
 			return machine{isolate{name: name, spec: v.nodes("of"), cutOptions: readCut(v)}}, nil

@@ -13,30 +13,36 @@ import (
 
 // Remove returns the fault kind that removes nodes from the system.
 func Remove() Kind {
-	return memberKind("remove", "remove nodes from the system; add them again at the heal, with empty disks", nodesParam("of", ""))
+	return memberKind(Kind{Name: "remove", Doc: "remove nodes from the system; add them again at the heal, with empty disks",
+		Needs: Members, Effects: ChangesMembers}, nodesParam("of", ""))
 }
 
 // Replace returns the fault kind that removes nodes and immediately adds them
 // again.
 func Replace() Kind {
-	return memberKind("replace", "remove nodes from the system and add them again at once, with empty disks", nodesParam("of", ""))
+	return memberKind(Kind{Name: "replace", Doc: "remove nodes from the system and add them again at once, with empty disks",
+		Needs: Members, Effects: ChangesMembers}, nodesParam("of", ""))
 }
 
 // Transfer returns the fault kind that hands the primary's role to another
 // node.
 func Transfer() Kind {
-	return memberKind("transfer", "hand the primary's role to another node, as an operator does", nodesParam("to", "non-primary"))
+	return memberKind(Kind{Name: "transfer", Doc: "hand the primary's role to another node, as an operator does",
+		Needs: Handover, Effects: ChangesPrimary}, nodesParam("to", "non-primary"))
 }
 
 // Upgrade returns the fault kind that changes the image of nodes one by one.
 func Upgrade() Kind {
-	return memberKind("upgrade", "restart the servers from another image, one node after the other; the heal restores the original image",
-		textParam("image", "IMAGE", ""), nodesParam("of", "all"))
+	return memberKind(Kind{Name: "upgrade",
+		Doc:   "restart the servers from another image, one node after the other; the heal restores the original image",
+		Needs: Images, Effects: StopsServer | LeavesTraces}, textParam("image", "IMAGE", ""), nodesParam("of", "all"))
 }
 
-func memberKind(name, doc string, params ...Param) Kind {
-	return Kind{Name: name, Doc: doc, Params: params, make: func(text string, v values) (Fault, error) {
-		f := member{name: text, kind: name, spec: v.nodes("of"), image: v.text("image")}
+func memberKind(k Kind, params ...Param) Kind {
+	name, needs := k.Name, k.Needs
+	k.Params = params
+	k.make = func(text string, v values) (Fault, error) {
+		f := member{name: text, kind: name, needs: needs, spec: v.nodes("of"), image: v.text("image")}
 		if name == "transfer" {
 			f.spec = v.nodes("to")
 		}
@@ -44,11 +50,13 @@ func memberKind(name, doc string, params ...Param) Kind {
 			return nil, errors.New("want the image to upgrade to")
 		}
 		return f, nil
-	}}
+	}
+	return k
 }
 
 type member struct {
 	name, kind string
+	needs      Powers
 	spec       nodeSpec
 	image      string
 }
@@ -56,17 +64,10 @@ type member struct {
 func (f member) Name() string { return f.name }
 
 func (f member) Applicable(c *cluster.Cluster) error {
-	m := c.Members
-	if m == nil {
+	if c.Members == nil {
 		return missingInterface(c, "Members", "cannot change its members")
 	}
-	has := map[string]bool{
-		"remove":   m.Remove != nil && m.Add != nil,
-		"replace":  m.Remove != nil && m.Add != nil,
-		"transfer": m.Transfer != nil && c.Primaries != nil,
-		"upgrade":  m.Upgrade != nil,
-	}
-	if !has[f.kind] {
+	if f.needs.check(c) != nil {
 		return fmt.Errorf("the target does not support %s", f.kind)
 	}
 	return f.spec.check(c)

@@ -29,6 +29,7 @@ type Nemesis struct {
 	active []*activeFault
 	last   int // number of the latest fault
 	owners int
+	kinds  []string                 // see Injected
 	mayDie map[string]time.Duration // for each node, the time until which its server may die: see RestartLateDeaths
 }
 
@@ -108,7 +109,7 @@ func (n *Nemesis) Start(ctx context.Context, id int, f Fault) (detail history.Fa
 		if err != nil {
 			return a.detail, err
 		}
-		nodes, err := n.startPart(ctx, a, action, rng)
+		nodes, err := n.startPart(ctx, a, part.Fault, action, rng)
 		if err != nil {
 			return a.detail, err
 		}
@@ -134,7 +135,7 @@ func (n *Nemesis) undoFailed(ctx context.Context, a *activeFault, failed error) 
 
 // startPart injects one step and returns its target nodes. If ctx ends before
 // the injection begins, the cluster is not changed.
-func (n *Nemesis) startPart(ctx context.Context, a *activeFault, action Action, rng *rand.Rand) ([]string, error) {
+func (n *Nemesis) startPart(ctx context.Context, a *activeFault, f Fault, action Action, rng *rand.Rand) ([]string, error) {
 	short, cancel := n.rt.WithTimeout(ctx, partTimeout)
 	defer cancel()
 	act, err := n.prepare(short, action, rng)
@@ -144,6 +145,7 @@ func (n *Nemesis) startPart(ctx context.Context, a *activeFault, action Action, 
 	n.mu.Lock()
 	first := len(a.parts) == 0
 	a.parts = append(a.parts, act)
+	n.kinds = unique(append(n.kinds, KindNames(f)...), cmp.Compare)
 	n.mu.Unlock()
 	limit, cancel := n.rt.WithTimeout(context.WithoutCancel(ctx), act.timeLimit())
 	defer cancel()
@@ -339,6 +341,15 @@ func (n *Nemesis) List() []history.FaultDetail {
 		}
 	}
 	return all
+}
+
+// Injected returns the sorted names of the kinds whose injection has begun, even
+// if it failed, was not proven, or is healed. A fault that a mix did not draw is
+// not among them, nor is a step that never began.
+func (n *Nemesis) Injected() []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Clone(n.kinds)
 }
 
 // DesiredState returns the merged desired state of all active faults.

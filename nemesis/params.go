@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -15,7 +16,8 @@ import (
 // Param is one parameter of a kind of fault.
 type Param struct {
 	Name string
-	// What names the type of the value, such as NODES or DURATION.
+	// What names the type of the value: NODES, DURATION, NUMBER, PROBABILITY, SIZE, or
+	// any other word for a text.
 	// Words lists the allowed values if there are only a few.
 	What  string
 	Words []string
@@ -30,11 +32,37 @@ type Param struct {
 	readNodes func(text string, nodes []string) (value any, canonical string, err error)
 }
 
+func (p Param) choosesNodes() bool { return p.What == "NODES" }
+
 func (p Param) parse(text string, nodes []string) (value any, canonical string, err error) {
+	p = p.withReader()
 	if p.readNodes != nil {
 		return p.readNodes(text, nodes)
 	}
 	return p.read(text)
+}
+
+// withReader gives a parameter that has only exported fields the reader for its type.
+func (p Param) withReader() Param {
+	if p.flag || p.read != nil || p.readNodes != nil {
+		return p
+	}
+	if len(p.Words) > 0 {
+		return wordParam(p.Name, p.Default, p.Words...)
+	}
+	switch p.What {
+	case "NODES":
+		return nodesParam(p.Name, p.Default)
+	case "DURATION":
+		return signedParam(p.Name, p.Default)
+	case "NUMBER":
+		return numberParam(p.Name, p.Default, -1e15, 1e15)
+	case "PROBABILITY":
+		return chanceParam(p.Name, p.Default)
+	case "SIZE":
+		return sizeParam(p.Name, p.Default)
+	}
+	return textParam(p.Name, cmp.Or(p.What, "TEXT"), p.Default)
 }
 
 // values holds the parsed arguments of a fault by the names of the

@@ -35,7 +35,8 @@ func Parse(kinds []Kind, text string) (Fault, error) {
 	return f, nil
 }
 
-// KindNames lists the names of the kinds that a fault consists of.
+// KindNames lists the names of the kinds that a fault consists of. Of a mix, it
+// lists all that may be drawn. Nemesis.Injected knows those that were.
 func KindNames(f Fault) []string {
 	var names []string
 	for _, part := range singleFaults(f) {
@@ -286,6 +287,9 @@ func (p *parser) build(k Kind, args []argument) (Fault, error) {
 	if k.makeList != nil {
 		return nil, p.errorf(p.at, "%s wants faults in parentheses, like %s(partition, kill)", k.Name, k.Name)
 	}
+	if err := k.check(); err != nil {
+		return nil, err
+	}
 	v, texts, err := p.parseValues(k, args)
 	if err != nil {
 		return nil, err
@@ -324,7 +328,7 @@ func (p *parser) parseValues(k Kind, args []argument) (values, map[string]string
 			continue
 		}
 		value, canonical, err := par.parse(text, k.nodes)
-		if err == nil && par.readNodes != nil {
+		if err == nil && par.withReader().readNodes != nil {
 			err = k.checkNumbers(canonical)
 		}
 		if err != nil {
@@ -360,7 +364,7 @@ func (k Kind) findParam(i int, text string) (Param, string, error) {
 	}
 	if i > 0 || len(k.Params) == 0 || k.Params[0].flag {
 		hint := suggest.Hint(text, names)
-		if i > 0 && k.Params[0].What == "NODES" && (slices.Contains(k.nodes, text) || strings.ContainsAny(text, "0123456789")) {
+		if i > 0 && k.Params[0].choosesNodes() && (slices.Contains(k.nodes, text) || strings.ContainsAny(text, "0123456789")) {
 			hint = fmt.Sprintf("; write several nodes with spaces between them, as in %s(n1 n2)", k.Name)
 		}
 		return Param{}, "", fmt.Errorf("unknown argument %q of %s%s; %s", text, k.Name, hint, k.argumentHint())

@@ -27,6 +27,7 @@ func Partition() Kind {
 		doc += s.name + ": " + s.doc
 	}
 	return Kind{Name: "partition", Doc: doc + cutDoc, Params: append([]Param{shapeParam(words)}, cutParams("in", "out")...),
+		Needs: PeerLinks, Effects: CutsPeers,
 		make: func(name string, v values) (Fault, error) {
 			p := partition{name: name, shape: v.text("shape"), cutOptions: readCut(v)}
 			if p.way != "" && p.shape != "one-way" {

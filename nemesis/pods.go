@@ -14,6 +14,7 @@ import (
 // Delete returns the fault kind that deletes pods, which their controller replaces.
 func Delete() Kind {
 	return Kind{Name: "delete", Doc: "for your own pods on Kubernetes: delete pods; the heal waits until their controller has replaced them; now: with a grace period of one second",
+		Needs: Pods, Effects: StopsServer | LeavesTraces,
 		Params: []Param{nodesParam("of", ""), flagParam("now")},
 		make: func(name string, v values) (Fault, error) {
 			return deletePods{name: name, spec: v.nodes("of"), now: v.flag("now")}, nil

@@ -12,30 +12,35 @@ import (
 // Kill returns the fault kind that ends server processes with SIGKILL and
 // restarts them at the heal.
 func Kill() Kind {
-	return processKind("kill", "end server processes with SIGKILL; restart them at the heal", Killed)
+	return processKind(Killed, Kind{Name: "kill", Needs: Processes, Effects: EndsServer,
+		Doc: "end server processes with SIGKILL; restart them at the heal"})
 }
 
 // Stop returns the fault kind that shuts server processes down gracefully.
 func Stop() Kind {
-	return processKind("stop", "shut server processes down gracefully; restart them at the heal", Stopped)
+	return processKind(Stopped, Kind{Name: "stop", Needs: Shutdown, Effects: StopsServer,
+		Doc: "shut server processes down gracefully; restart them at the heal"})
 }
 
 // Pause returns the fault kind that freezes all processes of a node.
 func Pause() Kind {
-	return processKind("pause", "freeze all processes of nodes, as a stopped virtual machine; resume them at the heal", Paused)
+	return processKind(Paused, Kind{Name: "pause", Needs: Freezer, Effects: StallsServer,
+		Doc: "freeze all processes of nodes, as a stopped virtual machine; resume them at the heal"})
 }
 
 // Suspend returns the fault kind that pauses only the server process, with
 // SIGSTOP.
 func Suspend() Kind {
-	return processKind("suspend", "stop only the server process, with SIGSTOP; resume it at the heal", Suspended)
+	return processKind(Suspended, Kind{Name: "suspend", Needs: Signals, Effects: StallsServer,
+		Doc: "stop only the server process, with SIGSTOP; resume it at the heal"})
 }
 
-func processKind(kind, doc string, state ProcessState) Kind {
-	return Kind{Name: kind, Doc: doc, Params: []Param{nodesParam("of", "")},
-		make: func(name string, v values) (Fault, error) {
-			return process{name: name, kind: kind, spec: v.nodes("of"), state: state}, nil
-		}}
+func processKind(state ProcessState, k Kind) Kind {
+	k.Params = []Param{nodesParam("of", "")}
+	k.make = func(name string, v values) (Fault, error) {
+		return process{name: name, kind: k.Name, spec: v.nodes("of"), state: state}, nil
+	}
+	return k
 }
 
 // process is a fault that keeps server processes in one state. A script can
@@ -100,14 +105,14 @@ func (p process) Resolve(ctx context.Context, c *cluster.Cluster, rng *rand.Rand
 // Crash returns the fault kind that ends server processes and discards all
 // writes that they had not synced, as a power failure does.
 func Crash() Kind {
-	k := processKind("crash", "end server processes and discard their unsynced writes, as a power failure does; restart them at the heal", Crashed)
-	k.Disk = "loop"
-	return k
+	return processKind(Crashed, Kind{Name: "crash", Needs: Processes | Disks, Disk: "loop", Effects: EndsServer | LosesUnsynced,
+		Doc: "end server processes and discard their unsynced writes, as a power failure does; restart them at the heal"})
 }
 
 // Storm returns the fault kind that kills and restarts servers repeatedly.
 func Storm() Kind {
 	return Kind{Name: "storm", Doc: "kill and restart server processes repeatedly, at the interval every",
+		Needs: Processes, Effects: EndsServer | LeavesTraces,
 		Params: []Param{nodesParam("of", ""), durationParam("every", "1s")},
 		make: func(name string, v values) (Fault, error) {
 			every := v.duration("every")
@@ -151,6 +156,7 @@ func (s *ScriptRunner) applyAndProve(ctx context.Context, w DesiredState) error 
 // Rolling returns the fault kind that restarts one node after the other.
 func Rolling() Kind {
 	return Kind{Name: "rolling", Doc: "restart one node after the other gracefully, as for an update; down: how long each node is stopped, gap: the pause before the next one",
+		Needs: Processes, Effects: StopsServer | LeavesTraces,
 		Params: []Param{nodesParam("of", "all"), durationParam("down", "1s"), durationParam("gap", "1s")},
 		make: func(name string, v values) (Fault, error) {
 			return process{name: name, kind: "stop", spec: v.nodes("of"), state: Stopped, first: 1, script: rollingScript(v.duration("down"), v.duration("gap"))}, nil
@@ -184,6 +190,7 @@ func rollingScript(down, gap time.Duration) func([]string) func(context.Context,
 // Rekill returns the fault kind that kills a server again while it recovers.
 func Rekill() Kind {
 	return Kind{Name: "rekill", Doc: "kill server processes, restart them after the time down, and kill them again after the time after, while they recover",
+		Needs: Processes, Effects: EndsServer | LeavesTraces,
 		Params: []Param{nodesParam("of", ""), durationParam("down", "500ms"), durationParam("after", "200ms")},
 		make: func(name string, v values) (Fault, error) {
 			return process{name: name, kind: "kill", spec: v.nodes("of"), state: Killed, script: rekillScript(v.duration("down"), v.duration("after"))}, nil

@@ -9,22 +9,27 @@ import (
 
 // CPU returns the fault kind that limits the CPU time of nodes.
 func CPU() Kind {
-	return limitKind("cpu", "limit the number of CPUs that nodes can use",
+	return limitKind(Kind{Name: "cpu", Doc: "limit the number of CPUs that nodes can use",
+		Needs: Limits, Effects: StallsServer | LeavesTraces},
 		func(v values) cluster.Limits { return cluster.Limits{CPU: v.number("cpus")} },
 		numberParam("cpus", "0.1", 0.01, 1000), nodesParam("of", ""))
 }
 
-// Memory returns the fault kind that limits the memory of servers.
+// Memory returns the fault kind that limits the memory of servers. The kernel kills
+// a server that needs more, and the heal starts it again.
 func Memory() Kind {
-	return limitKind("memory", "limit the memory of servers to their current usage plus headroom",
+	return limitKind(Kind{Name: "memory", Doc: "limit the memory of servers to their current usage plus headroom",
+		Needs: Limits | Processes, Effects: StallsServer | EndsServer | LeavesTraces},
 		func(v values) cluster.Limits { return cluster.Limits{Headroom: v.whole("headroom")} },
 		sizeParam("headroom", "16MiB"), nodesParam("of", ""))
 }
 
-func limitKind(name, doc string, limits func(values) cluster.Limits, params ...Param) Kind {
-	return Kind{Name: name, Doc: doc, Params: params, make: func(text string, v values) (Fault, error) {
+func limitKind(k Kind, limits func(values) cluster.Limits, params ...Param) Kind {
+	k.Params = params
+	k.make = func(text string, v values) (Fault, error) {
 		return limited{name: text, spec: v.nodes("of"), limits: limits(v)}, nil
-	}}
+	}
+	return k
 }
 
 type limited struct {

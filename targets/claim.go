@@ -2,11 +2,13 @@ package targets
 
 import (
 	"fmt"
-	"regexp"
+	"maps"
 	"slices"
 
 	"github.com/capstan-dev/capstan/checker/consistency"
 	"github.com/capstan-dev/capstan/checker/isolation"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
+	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/workloads"
 )
@@ -23,7 +25,8 @@ type Claim struct {
 	// which conditions the promise holds. If there is no promise, Condition
 	// explains why. Condition consists of whole sentences, or is empty.
 	Condition string
-	// Except lists the kinds of faults that end the promise.
+	// Except lists the kinds of faults that end the promise. New kinds need not be
+	// listed, see Topology.WithKinds.
 	Except []string
 	// Stated is true if the users themselves stated the claim. Such a claim is
 	// about the faults that they planned.
@@ -53,6 +56,22 @@ func (c Claims) Of(w workloads.Workload) Claim {
 // ClaimsOf returns the claims of a topology at the levels of a request. The
 // result is empty if the documentation promises nothing.
 func (t Topology) ClaimsOf(spec Spec) Claims {
+	complete := func(c Claim) Claim {
+		if c.Model != "" {
+			c.Except = t.kinds.Alike(c.Except, t.Faults)
+		}
+		return c
+	}
+	all := t.ownClaims(spec)
+	all.Operations, all.Transactions = complete(all.Operations), complete(all.Transactions)
+	all.Workloads = maps.Clone(all.Workloads)
+	for name, c := range all.Workloads {
+		all.Workloads[name] = complete(c)
+	}
+	return all
+}
+
+func (t Topology) ownClaims(spec Spec) Claims {
 	if stated := spec.Levels[LevelClaim]; t.External && stated != "" && stated != documented {
 		return Stated(stated, "--level "+LevelClaim)
 	}
@@ -107,30 +126,23 @@ func claimLevel() Level {
 	}
 }
 
-// DeadlyFaults returns the kinds of faults that end server processes suddenly,
-// so that they cannot save data. Many servers also end themselves if they cannot
-// write to their disk.
-func DeadlyFaults() []string {
-	return []string{"kill", "crash", "storm", "rekill", "memory", "disk-full", "disk-readonly", "disk-error"}
-}
-
-// ClockFaults returns the kinds of faults that change the clocks of nodes.
-func ClockFaults() []string { return []string{"clock", "jump", "strobe", "drift"} }
-
-// Under returns the claim that remains in a run with these faults.
-// If a fault ends the claim, the result `withdrawn` explains why. The fault
-// disk-damage ends every claim, because no documentation promises anything for
+// Under returns the claim that remains in a run with these faults. Each is the name
+// of a kind, or the text of a fault, in which all faults of a mix count.
+// If a fault ends the claim, the result `withdrawn` explains why. Damaged data
+// ends every claim, because no documentation promises anything for
 // data files that were changed from outside.
 func (c Claim) Under(faults []string) (left Claim, withdrawn string) {
 	if c.Model == "" {
 		return c, ""
 	}
-	for _, kind := range append([]string{"disk-damage"}, c.Except...) {
-		word := regexp.MustCompile(`(^|[ +])` + regexp.QuoteMeta(kind) + `($|[^a-z-])`)
-		for _, f := range faults {
-			if word.MatchString(f) {
-				return Claim{Source: c.Source, Condition: c.Condition}, fmt.Sprintf("The documentation promises %q, but not under the fault %s.", c.Model, kind)
-			}
+	var kinds []string
+	for _, text := range faults {
+		kinds = append(kinds, faultkinds.InText(text)...)
+	}
+	for _, kind := range append(faultkinds.With(nemesis.DamagesData), c.Except...) {
+		if slices.Contains(kinds, kind) {
+			withdrawn = fmt.Sprintf("The documentation promises %q, but not under the fault %s.", c.Model, kind)
+			return Claim{Source: c.Source, Condition: c.Condition}, withdrawn
 		}
 	}
 	return c, ""

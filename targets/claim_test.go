@@ -24,6 +24,16 @@ func TestClaimUnderFaults(t *testing.T) {
 			t.Errorf("under %q: %+v, %q; want it withdrawn by %q", faults, left, why, kind)
 		}
 	}
+	for text, ends := range map[string]bool{
+		"delay(1ms) + mix(kill(one), pause)":        true,
+		"mix(pause:one,mix(drift, stop+2s crash))":  true,
+		"unplanned kill(n1)":                        true,
+		"pause(n1 kill) + mix(stop:crash, isolate)": false, // these are names of nodes
+	} {
+		if left, _ := c.Under([]string{text}); (left.Model == "") != ends {
+			t.Errorf("under %q, %q is left; want it ended: %t", text, left.Model, ends)
+		}
+	}
 	if _, why := (targets.Claim{}).Under([]string{"disk-damage"}); why != "" {
 		t.Errorf("what was not promised is withdrawn: %s", why)
 	}

@@ -1,17 +1,37 @@
 package targets
 
+import (
+	"slices"
+
+	"github.com/capstan-dev/capstan/internal/faultkinds"
+	"github.com/capstan-dev/capstan/nemesis"
+)
+
 // NetworkFaults lists the kinds of faults on links between nodes, for
 // topologies with several nodes.
-func NetworkFaults() []string { return []string{"partition", "isolate"} }
+func NetworkFaults() []string { return faultkinds.Within(nemesis.PeerLinks) }
 
 // ContainerFaults lists the kinds of faults that work on every cluster in
 // containers, even on a single node, if the machine supports them.
-func ContainerFaults() []string {
-	return []string{
-		"clients", "delay", "loss", "duplicate", "reorder", "corrupt", "rate",
-		"kill", "stop", "pause", "suspend", "crash", "storm", "rolling", "rekill",
-		"clock", "jump", "strobe", "drift",
-		"disk-full", "disk-readonly", "disk-slow", "disk-error", "disk-damage",
-		"cpu", "memory",
-	}
+func ContainerFaults() []string { return faultkinds.Within(faultkinds.InContainers) }
+
+// DeadlyFaults returns the kinds of faults that end server processes suddenly,
+// so that they cannot save data. The last ones do it indirectly: many servers end
+// themselves if they cannot write to their disk.
+func DeadlyFaults() []string {
+	byDisk := faultkinds.With(nemesis.RefusesWrites | nemesis.FailsDisk)
+	others := slices.DeleteFunc(faultkinds.With(nemesis.EndsServer), func(name string) bool { return slices.Contains(byDisk, name) })
+	return slices.Concat(others, byDisk)
+}
+
+// ClockFaults returns the kinds of faults that change the clocks of nodes.
+func ClockFaults() []string { return faultkinds.With(nemesis.ShiftsClock) }
+
+// WithKinds returns the topology as it is in a catalog with these kinds of faults.
+// Its field Faults gains each new kind that needs no more than those in it. In the
+// results of ClaimsOf, the field Except gains each new kind that has all effects of one in it.
+func (t Topology) WithKinds(kinds []nemesis.Kind) Topology {
+	t.kinds = faultkinds.NewSet(kinds)
+	t.Faults = t.kinds.Offered(t.Faults)
+	return t
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/internal/clientpod"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
+	"github.com/capstan-dev/capstan/nemesis"
 )
 
 // Target is a system that capstan can test. Only Start has side effects.
@@ -41,7 +43,7 @@ type Topology struct {
 	// a request. Claims is nil if the documentation promises nothing.
 	Claims func(Spec) Claims
 	// Faults lists the names of the kinds of faults that the topology supports,
-	// e.g. partition, kill, pause, clock.
+	// e.g. partition, kill, pause, clock. New kinds need not be listed, see WithKinds.
 	Faults []string
 	// External is true if capstan does not run the system itself. For such a
 	// topology, the request must have an endpoint for each node.
@@ -58,6 +60,8 @@ type Topology struct {
 	// If the type of connection depends on the levels, the function At is set
 	// and replaces the field Conn.
 	At func(levels map[string]string) io.Closer
+
+	kinds faultkinds.Set
 }
 
 // External returns the topology for a system that somebody else runs. The
@@ -66,7 +70,8 @@ type Topology struct {
 func External(form string, nodes int, conn io.Closer, levels ...Level) Topology {
 	return Topology{
 		Name: "external", Doc: "your own system, which runs already, with an --endpoint for each node: " + form,
-		Nodes: 1, Min: 1, Max: nodes, External: true, Faults: []string{"clients"}, Conn: conn, Claims: dependsOnSetup, Levels: append(levels, claimLevel()),
+		Nodes: 1, Min: 1, Max: nodes, External: true, Faults: faultkinds.Within(nemesis.ClientLinks),
+		Conn: conn, Claims: dependsOnSetup, Levels: append(levels, claimLevel()),
 	}
 }
 

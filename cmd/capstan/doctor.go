@@ -16,8 +16,8 @@ import (
 	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog/parts"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
 	"github.com/capstan-dev/capstan/nemesis"
-	"github.com/capstan-dev/capstan/plan"
 )
 
 const doctorTimeout = 10 * time.Minute
@@ -139,7 +139,7 @@ func (a *app) tryFaults(ctx context.Context, eng *docker.Engine, disk docker.Dis
 			fmt.Fprintf(a.out, "  %s\n", line)
 		}
 	}
-	return a.tryEach(ctx, cl, faultsToTry(cl, disk), tried)
+	return a.tryEach(ctx, cl, faultsToTry(parts.Faults(), cl, disk, nemesis.PeerLinks|faultkinds.InContainers), tried)
 }
 
 // tryEach tries faults one after another, and prints a line for each.
@@ -163,15 +163,15 @@ func (a *app) tryEach(ctx context.Context, cl *cluster.Cluster, faults []string,
 
 // faultsToTry returns the texts of the faults to try on nodes with one kind of
 // disk. The result contains one fault of each kind, with its default arguments.
-// faultsToTry leaves out kinds without defaults, and kinds that need a system
-// with members, or Kubernetes.
-func faultsToTry(c *cluster.Cluster, disk docker.DiskBacking) []string {
+// faultsToTry leaves out kinds without defaults, and kinds that need more than
+// the given powers, such as a system with members.
+func faultsToTry(kinds []nemesis.Kind, c *cluster.Cluster, disk docker.DiskBacking, powers nemesis.Powers) []string {
 	var all []string
-	for _, k := range parts.Faults() {
-		f, err := nemesis.Parse(parts.Faults(), k.Name)
-		onDisk := harness.DiskFor(parts.Faults(), []plan.Fault{{Name: k.Name}}) != "" || k.Name == "disk-damage"
+	for _, k := range kinds {
+		f, err := nemesis.Parse(kinds, k.Name)
+		onDisk := faultkinds.Needs(k)&faultkinds.OnDisks != 0
 		switch {
-		case err != nil || slices.Contains([]string{"remove", "replace", "transfer", "machine", "delete"}, k.Name):
+		case err != nil || faultkinds.Needs(k)&^powers != 0:
 		case onDisk != (disk != docker.DiskPlain):
 		case disk == docker.DiskLoop && f.Applicable(c) != nil: // this fault needs the other kind of disk
 		default:

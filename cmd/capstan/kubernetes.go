@@ -13,8 +13,10 @@ import (
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/cluster/kubernetes"
-	"github.com/capstan-dev/capstan/harness"
+	"github.com/capstan-dev/capstan/harness/catalog/parts"
 	"github.com/capstan-dev/capstan/harness/live"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
+	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 )
 
@@ -124,9 +126,8 @@ func (a *app) runKubernetesDoctor(ctx context.Context, where cluster.Kubernetes)
 	}
 	var tried faultTrials
 	view := c.Cluster()
-	err = a.tryEach(ctx, view, slices.DeleteFunc(append(faultsToTry(view, docker.DiskPlain), "machine"), func(fault string) bool {
-		return slices.Contains(harness.DockerFaults(), fault)
-	}), &tried)
+	powers := nemesis.PeerLinks | nemesis.Machines | faultkinds.InContainers&^faultkinds.OnlyDocker
+	err = a.tryEach(ctx, view, faultsToTry(parts.Faults(), view, docker.DiskPlain, powers), &tried)
 	fmt.Fprintf(a.out, "\n%s\n", strings.ReplaceAll(tried.String(), "this machine", "this cluster"))
 	return err
 }

@@ -47,6 +47,7 @@ var layers = [][]string{
 	{"cluster/internal/agent/pod"},
 	{"cluster/internal/linknet"},
 	{"workloads", "nemesis", "cluster/docker", "cluster/kubernetes", "cluster/external", "cluster/sim"},
+	{"internal/faultkinds"},
 	{"targets"},
 	{"targets/deploy", "targets/internal"},
 	{"targets/targettest", "targets/internal/mongowire", "targets/internal/pgclient", "targets/internal/myclient", "targets/internal/cqlclient", "targets/internal/zkclient", "targets/internal/natsclient"},

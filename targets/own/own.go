@@ -11,10 +11,11 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/cluster/kubernetes"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
+	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/targets"
 )
 
@@ -68,7 +69,7 @@ func (s *system) describe() targets.Topology {
 	default:
 		top.Min, top.Max = s.nodes, s.nodes
 		if len(s.client) == 0 { // a program makes its own connections, which capstan cannot cut
-			top.Faults = []string{"clients"}
+			top.Faults = faultkinds.Within(nemesis.ClientLinks)
 		}
 	}
 	return top
@@ -79,14 +80,14 @@ func (s *system) describe() targets.Topology {
 // need the field `data`, because capstan can only break disks that it has
 // created.
 func (s *system) faults() []string {
-	all := targets.ContainerFaults()
-	hasData := len(s.data) > 0 && !slices.ContainsFunc(s.roles, func(r role) bool { return len(r.data) == 0 })
-	if s.nodes > 1 || len(s.roles) > 0 {
-		all = append(targets.NetworkFaults(), all...)
+	powers := faultkinds.InContainers &^ nemesis.Clocks
+	if len(s.data) == 0 || slices.ContainsFunc(s.roles, func(r role) bool { return len(r.data) == 0 }) {
+		powers &^= faultkinds.OnDisks
 	}
-	return slices.DeleteFunc(all, func(name string) bool {
-		return slices.Contains(targets.ClockFaults(), name) || (name == "crash" || strings.HasPrefix(name, "disk-")) && !hasData
-	})
+	if s.nodes > 1 || len(s.roles) > 0 {
+		powers |= nemesis.PeerLinks
+	}
+	return faultkinds.Within(powers)
 }
 
 // Secrets implements targets.Secrets.

@@ -11,6 +11,8 @@ import (
 
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/cluster/kubernetes"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
+	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan/yamlnode"
 	"github.com/capstan-dev/capstan/targets"
 )
@@ -38,7 +40,7 @@ func (r *reader) selector(f yamlnode.Field) string {
 
 // podFaults returns the kinds of faults that work on the pods of others.
 func podFaults() []string {
-	return append(targets.NetworkFaults(), "machine", "clients", "delay", "loss", "duplicate", "reorder", "corrupt", "rate", "delete", "stop")
+	return faultkinds.Within(nemesis.PeerLinks | nemesis.ClientLinks | nemesis.Traffic | nemesis.Shutdown | faultkinds.OnlyKubernetes)
 }
 
 func attachPods(ctx context.Context, s *system, spec targets.Spec) (targets.System, error) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/capstan-dev/capstan/checker/isolation"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
 	"github.com/capstan-dev/capstan/internal/suggest"
 	"github.com/capstan-dev/capstan/plan/yamlnode"
 	"github.com/capstan-dev/capstan/targets"
@@ -99,6 +100,7 @@ func (r *reader) setting(at yamlnode.Field, text string) (level, value string) {
 
 func (r *reader) promises(f yamlnode.Field) (all []claim) {
 	faults := append(targets.NetworkFaults(), targets.ContainerFaults()...)
+	faults = append(faults, faultkinds.NewSet(r.s.kinds).Unnamed()...)
 	for _, item := range r.Items(f) {
 		if len(all) > 0 && len(all[len(all)-1].when) == 0 {
 			r.Errorf(item, "this promise never counts, because the one before it has no field when; the first one that fits counts")

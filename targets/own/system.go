@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/capstan-dev/capstan/internal/suggest"
+	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/plan/yamlnode"
 	"github.com/capstan-dev/capstan/targets"
@@ -20,7 +21,8 @@ import (
 
 // system is the content of a file in which a user describes a system.
 type system struct {
-	path string
+	kinds []nemesis.Kind // see ReadFile
+	path  string
 	// name is the path, except for the systems of the library.
 	name, doc string
 	topology  string
@@ -86,7 +88,8 @@ type system struct {
 
 // ReadFile reads the description of a system. The error lists all mistakes, each with
 // its line. A path like "library:mongodb" names a system that comes with capstan.
-func ReadFile(path string) (*Target, error) {
+// The promises of the file may name the given kinds of faults, besides the usual ones.
+func ReadFile(path string, kinds ...nemesis.Kind) (*Target, error) {
 	text, name, err := readText(path)
 	if err != nil {
 		return nil, err
@@ -98,7 +101,7 @@ func ReadFile(path string) (*Target, error) {
 	if root.Node == nil {
 		return nil, &yamlnode.Error{File: path, Line: 1, Col: 1, Msg: "the file is empty; want a description of a system"}
 	}
-	all, err := readTopologies(path, name, root)
+	all, err := readTopologies(path, name, root, kinds)
 	if err != nil {
 		return nil, err
 	}
@@ -112,8 +115,9 @@ func newSystem(path string, root yamlnode.Field) *system {
 	return &system{path: path, root: root, nodes: 1, requests: map[string]map[string]*request{}, answers: meanings{errors: usualErrors()}}
 }
 
-func readSystem(path string, root yamlnode.Field) (*system, error) {
+func readSystem(path string, root yamlnode.Field, kinds []nemesis.Kind) (*system, error) {
 	r := &reader{Reader: yamlnode.Reader{File: path}, s: newSystem(path, root), variables: nodeVariables()}
+	r.s.kinds = kinds
 	r.readSystem(root)
 	return r.s, errors.Join(r.Errs...)
 }

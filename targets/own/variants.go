@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan/yamlnode"
 	"github.com/capstan-dev/capstan/targets"
 )
@@ -20,7 +21,7 @@ var topologyName = regexp.MustCompile(`^[a-z][a-z0-9-]*$`)
 
 // readTopologies returns a system for each variant that has a name. A file without
 // such variants has one topology, without a name.
-func readTopologies(path, name string, root yamlnode.Field) (all []*system, err error) {
+func readTopologies(path, name string, root yamlnode.Field, kinds []nemesis.Kind) (all []*system, err error) {
 	roots, names := []yamlnode.Field{}, []string{}
 	r := yamlnode.Reader{File: path} // readSystem reports its errors
 	r.Each(root, func(field string, _, variants yamlnode.Field) {
@@ -37,7 +38,7 @@ func readTopologies(path, name string, root yamlnode.Field) (all []*system, err 
 		roots, names = append(roots, root), append(names, "")
 	}
 	for i, root := range roots {
-		s, err := readSystem(path, root)
+		s, err := readSystem(path, root, kinds)
 		if err != nil {
 			return nil, err
 		}
@@ -101,7 +102,7 @@ func (s *system) at(levels map[string]string) (*system, error) {
 			root = overlay(root, v.fields, true)
 		}
 	}
-	variant, err := readSystem(s.path, root)
+	variant, err := readSystem(s.path, root, s.kinds)
 	if err == nil {
 		variant.name, variant.topology, variant.text, variant.variants = s.name, s.topology, s.text, nil
 	}

@@ -1,8 +1,8 @@
 package postgres
 
 import (
-	"slices"
-
+	"github.com/capstan-dev/capstan/internal/faultkinds"
+	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/internal/promise"
@@ -44,7 +44,7 @@ func promises() promise.Table {
 			{At: "synchronous_commit=off", Faults: targets.DeadlyFaults(), Source: asyncCommit, Says: "With synchronous_commit=off, a crash may lose the last transactions."},
 			{At: "topology=patroni synchronous_commit=remote_write", Faults: []string{"crash"}, Source: commits,
 				Says: "With synchronous_commit=remote_write, the standby may lose transactions if its operating system crashes."},
-			{At: "topology=patroni", Faults: []string{"pause", "suspend", "cpu", "memory"}, Source: watchdog,
+			{At: "topology=patroni", Faults: faultkinds.With(nemesis.StallsServer), Source: watchdog,
 				Says: "There is no watchdog here. Without one, transactions may be lost if Patroni cannot run in time."},
 			{At: "topology=patroni", Faults: failoverFaults(), Unacknowledged: true, Source: failovers, Says: "A failover may lose what a transaction has seen."},
 		},
@@ -53,6 +53,5 @@ func promises() promise.Table {
 
 // failoverFaults lists the faults that may make Patroni promote a standby.
 func failoverFaults() []string {
-	all := slices.Concat(targets.NetworkFaults(), targets.ContainerFaults(), []string{"remove", "replace", "transfer"})
-	return slices.DeleteFunc(all, func(kind string) bool { return kind == "clients" })
+	return faultkinds.Within(faultkinds.InContainers&^nemesis.ClientLinks | nemesis.PeerLinks | nemesis.Members | nemesis.Handover)
 }

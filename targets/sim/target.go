@@ -15,7 +15,9 @@ import (
 
 	"github.com/capstan-dev/capstan/cluster"
 	world "github.com/capstan-dev/capstan/cluster/sim"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
 	"github.com/capstan-dev/capstan/internal/output"
+	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/targets"
 )
 
@@ -87,12 +89,10 @@ func (t topology) describe() targets.Topology {
 // faults lists the kinds of faults that the simulated nodes can
 // have.
 func (t topology) faults() []string {
-	all := []string{"partition", "isolate", "clients",
-		"delay", "loss", "duplicate", "reorder", "corrupt", "rate",
-		"kill", "stop", "pause", "suspend", "crash", "storm", "rolling", "rekill",
-		"clock", "jump", "strobe", "drift", "disk-slow", "mix"}
+	powers := nemesis.PeerLinks | nemesis.ClientLinks | nemesis.Traffic | faultkinds.OnProcesses | nemesis.Clocks | nemesis.Disks
+	all := append(faultkinds.Within(powers), nemesis.Mix().Name)
 	if t.transfers {
-		all = append(all, "transfer")
+		all = append(all, faultkinds.Within(nemesis.Handover)...)
 	}
 	return all
 }

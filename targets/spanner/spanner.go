@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/capstan-dev/capstan/internal/faultkinds"
+	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/targets"
 )
 
@@ -60,7 +62,7 @@ func (Target) Topologies() []targets.Topology {
 // emulator keeps its data only in memory. Without a disk, disk faults are
 // pointless. With a single clock, clock faults are pointless, too.
 func emulatorFaults() []string {
-	return []string{"clients", "delay", "loss", "duplicate", "reorder", "corrupt", "rate", "pause", "suspend", "cpu"}
+	return faultkinds.Within(nemesis.ClientLinks | nemesis.Traffic | nemesis.Freezer | nemesis.Signals | nemesis.Limits)
 }
 
 func levels() []targets.Level {

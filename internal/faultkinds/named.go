@@ -1,0 +1,109 @@
+package faultkinds
+
+import (
+	"slices"
+
+	"github.com/capstan-dev/capstan/nemesis"
+)
+
+// Named returns the kinds by whose names topologies and claims describe themselves.
+// A new kind does not belong here: programs and files that leave out one of these
+// names mean it, but they could not know a later one.
+func Named() []nemesis.Kind {
+	return []nemesis.Kind{
+		nemesis.Partition(), nemesis.Isolate(), nemesis.Machine(), nemesis.Clients(),
+		nemesis.Delay(), nemesis.Loss(), nemesis.Duplicate(), nemesis.Reorder(), nemesis.Corrupt(), nemesis.Rate(),
+		nemesis.Kill(), nemesis.Delete(), nemesis.Stop(), nemesis.Pause(), nemesis.Suspend(), nemesis.Crash(),
+		nemesis.Storm(), nemesis.Rolling(), nemesis.Rekill(),
+		nemesis.Clock(), nemesis.Jump(), nemesis.Strobe(), nemesis.Drift(),
+		nemesis.DiskFull(), nemesis.DiskReadOnly(), nemesis.DiskSlow(), nemesis.DiskError(), nemesis.DiskDamage(),
+		nemesis.CPU(), nemesis.Memory(),
+		nemesis.Remove(), nemesis.Replace(), nemesis.Transfer(), nemesis.Upgrade(), nemesis.Mix(),
+	}
+}
+
+// Find returns the first kind with the name.
+func Find(kinds []nemesis.Kind, name string) (nemesis.Kind, bool) {
+	i := slices.IndexFunc(kinds, func(k nemesis.Kind) bool { return k.Name == name })
+	if i < 0 {
+		return nemesis.Kind{}, false
+	}
+	return kinds[i], true
+}
+
+// Names returns the names of the kinds that fit.
+func Names(kinds []nemesis.Kind, fits func(nemesis.Kind) bool) (names []string) {
+	for _, k := range kinds {
+		if fits(k) {
+			names = append(names, k.Name)
+		}
+	}
+	return slices.Clip(names) // callers append to it
+}
+
+// Within returns the names of the Named kinds that need some of these powers, and no others.
+func Within(p nemesis.Powers) []string {
+	return Names(Named(), func(k nemesis.Kind) bool { return Needs(k) != 0 && Needs(k)&^p == 0 })
+}
+
+// With returns the names of the Named kinds that have one of these effects.
+func With(e nemesis.Effects) []string {
+	return Names(Named(), func(k nemesis.Kind) bool { return effects(k)&e != 0 })
+}
+
+// Set is the kinds of a catalog. It knows what the names in a topology or a claim
+// stand for, also if the catalog lacks a Named kind.
+type Set struct {
+	known []nemesis.Kind
+	// unnamed are the kinds that count by their needs and effects. The kinds for
+	// Kubernetes are among them, because topologies and claims describe Docker.
+	unnamed []nemesis.Kind
+}
+
+// NewSet returns the Set for the kinds of a catalog.
+func NewSet(kinds []nemesis.Kind) Set {
+	named := Named()
+	s := Set{known: slices.Concat(kinds, named)}
+	for _, k := range kinds {
+		if _, found := Find(named, k.Name); !found || k.Needs&OnlyKubernetes != 0 {
+			s.unnamed = append(s.unnamed, k)
+		}
+	}
+	return s
+}
+
+// Kind returns the kind with the name, or a kind without needs and effects.
+func (s Set) Kind(name string) nemesis.Kind {
+	k, _ := Find(s.known, name)
+	return k
+}
+
+// Unnamed returns the names of the kinds that count by their needs and effects.
+func (s Set) Unnamed() []string { return Names(s.unnamed, func(nemesis.Kind) bool { return true }) }
+
+// Missing returns the powers that a kind needs, and that none of the offered kinds needs.
+func (s Set) Missing(offered []string, k nemesis.Kind) nemesis.Powers {
+	missing := Needs(k)
+	for _, name := range offered {
+		missing &^= Needs(s.Kind(name))
+	}
+	return missing
+}
+
+// Offered adds to the faults of a topology the kinds that need no further powers.
+func (s Set) Offered(names []string) []string {
+	return append(slices.Clip(names), Names(s.unnamed, func(k nemesis.Kind) bool {
+		return !slices.Contains(names, k.Name) && s.Missing(names, k) == 0
+	})...)
+}
+
+// Alike adds to the exceptions of a claim those of the candidates that have all effects
+// of one exception, or that damage data.
+func (s Set) Alike(names, candidates []string) []string {
+	return append(slices.Clip(names), Names(s.unnamed, func(k nemesis.Kind) bool {
+		if slices.Contains(names, k.Name) || !slices.Contains(candidates, k.Name) {
+			return false
+		}
+		return k.Effects&nemesis.DamagesData != 0 || slices.ContainsFunc(names, func(name string) bool { return Includes(k, s.Kind(name)) })
+	})...)
+}

@@ -1,0 +1,120 @@
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/capstan-dev/capstan/cluster"
+)
+
+// NewKind returns the kind that the exported fields of k describe. For each fault
+// of this kind, capstan chooses the nodes and then calls resolve, which changes
+// nothing, and returns what the fault wants.
+//
+// capstan brings about the Action's Desired state, proves it and heals it. What is
+// no such state goes into the verbs Do, Check and Undo, which bring their own proof.
+// The Action's fields Fault and Nodes may stay empty.
+//
+// The first parameter whose What is NODES chooses the nodes. If there is none, the
+// kind gets the first parameter "of", whose default is one random node.
+func NewKind(k Kind, resolve func(context.Context, Choice) (Action, error)) Kind {
+	if !slices.ContainsFunc(k.Params, Param.choosesNodes) {
+		k.Params = append([]Param{nodesParam("of", "")}, k.Params...)
+	}
+	k.make, k.makeList = nil, nil
+	if resolve == nil {
+		return k
+	}
+	nodes := k.Params[slices.IndexFunc(k.Params, Param.choosesNodes)].Name
+	k.make = func(name string, v values) (Fault, error) {
+		return described{name: name, needs: k.Needs, effects: k.Effects, spec: v.nodes(nodes), args: v, resolve: resolve}, nil
+	}
+	return k
+}
+
+// Choice is what is known about one fault before it is injected. Its methods
+// return the argument for a parameter, or else the default, or else zero.
+type Choice struct {
+	Cluster *cluster.Cluster
+	// Nodes are the nodes that the fault hits.
+	Nodes []string
+	// Rand is the source of all further choices, so that a seed repeats them.
+	Rand *rand.Rand
+
+	args values
+}
+
+// Duration returns the argument for a DURATION.
+func (c Choice) Duration(param string) time.Duration { return c.args.duration(param) }
+
+// Number returns the argument for a NUMBER, a PROBABILITY, or a SIZE in bytes.
+func (c Choice) Number(param string) float64 {
+	if n, whole := c.args[param].(int64); whole {
+		return float64(n)
+	}
+	return c.args.number(param)
+}
+
+// Text returns the argument for a parameter with Words, or for any other text.
+func (c Choice) Text(param string) string { return c.args.text(param) }
+
+// described is a fault of a kind from NewKind.
+type described struct {
+	name    string
+	needs   Powers
+	effects Effects
+	spec    nodeSpec
+	args    values
+	resolve func(context.Context, Choice) (Action, error)
+}
+
+func (f described) Name() string { return f.name }
+
+func (f described) Applicable(c *cluster.Cluster) error {
+	if err := f.needs.check(c); err != nil {
+		return err
+	}
+	return errors.Join(f.checkDisks(c), f.spec.check(c))
+}
+
+// checkDisks returns an error if the user has chosen a kind of disk that is too simple.
+func (f described) checkDisks(c *cluster.Cluster) error {
+	switch {
+	case f.needs&(Disks|DiskErrors) == 0:
+		return nil
+	case f.effects&FailsDisk != 0:
+		return c.Disks.Supports(cluster.Disk{SyncErrors: 1})
+	case f.effects&SlowsDisk != 0:
+		return c.Disks.Supports(cluster.Disk{Delay: time.Millisecond})
+	case f.needs&DiskErrors != 0:
+		return c.Disks.Supports(cluster.Disk{Full: true})
+	}
+	return c.Disks.CrashLoses()
+}
+
+func (f described) Resolve(ctx context.Context, c *cluster.Cluster, rng *rand.Rand, before []string) (Action, error) {
+	nodes, err := f.spec.chooseNodes(ctx, c, rng, before)
+	if err != nil {
+		return Action{}, err
+	}
+	a, err := f.resolve(ctx, Choice{Cluster: c, Nodes: slices.Clone(nodes), Rand: rng, args: f.args})
+	if err != nil {
+		return Action{}, err
+	}
+	a.Fault = f.name // reports and repetitions parse it again
+	if a.Nodes == nil {
+		a.Nodes = nodes
+	}
+	wanted := a.Desired.powers()
+	if wanted == 0 && a.Do == nil && a.Script == nil {
+		return Action{}, errors.New("the action does nothing; want a state in Desired, a verb in Do, or a Script")
+	}
+	if err := wanted.check(c); err != nil {
+		return Action{}, fmt.Errorf("the action needs more than the field Needs of its kind says: %w", err)
+	}
+	return a, nil
+}
