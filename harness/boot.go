@@ -6,13 +6,12 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
 	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/output"
-	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/targets"
 )
@@ -88,7 +87,7 @@ func preflight(ctx context.Context, s Experiment, sys targets.System) error {
 			return withCause(BadPlan, fmt.Errorf("fault %s waits for %s, and %s does not say which node is primary", step.Fault.Name(), step.On, s.Plan.Target))
 		}
 	}
-	if cl.Prepare != nil && slices.ContainsFunc(s.Schedule, needsPreparing) {
+	if cl.Prepare != nil && slices.ContainsFunc(s.plannedKinds(), s.needsHostAgent) {
 		_ = cl.Prepare(ctx) // the fault tries again, and reports the error as its own
 	}
 	if cl.Net == nil {
@@ -106,8 +105,8 @@ func preflight(ctx context.Context, s Experiment, sys targets.System) error {
 	return nil
 }
 
-func needsPreparing(step nemesis.Step) bool {
-	return slices.ContainsFunc(append(targets.ClockFaults(), "suspend", "cpu", "memory"), func(kind string) bool { return strings.Contains(step.Fault.Name(), kind) })
+func (s Experiment) needsHostAgent(kind string) bool {
+	return faultkinds.Needs(s.kinds.Kind(kind))&faultkinds.ByHostAgent != 0
 }
 
 // bootError adds the cause to an error that occurred while the cluster started.

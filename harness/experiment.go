@@ -14,13 +14,13 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/checker"
-	"github.com/capstan-dev/capstan/checker/early"
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/harness/internal/record"
 	"github.com/capstan-dev/capstan/harness/internal/remote"
 	"github.com/capstan-dev/capstan/harness/internal/stall"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/output"
+	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 	"github.com/capstan-dev/capstan/targets"
@@ -134,6 +134,8 @@ type running struct {
 	// system is nil until the target has returned one. pods is nil if the clients run here.
 	system targets.System
 	pods   *remote.Clients
+	// nemesis is nil until the history begins.
+	nemesis *nemesis.Nemesis
 	// reusable is true if the run has left the cluster as it was.
 	reusable bool
 	// versions contains the versions that the running system reports.
@@ -144,24 +146,6 @@ type running struct {
 	reported bool
 	// release ends the guard of the run's data, see Options.Guard.
 	release func()
-}
-
-// earlyJudge returns a judge that checks the history while it grows. earlyJudge
-// returns nil for a simulated run that does not end at a violation, because
-// such a run takes very little time anyway.
-func (r *running) earlyJudge(virtual bool) *early.Judge {
-	if virtual && !r.StopAtFirst && r.StopAt == nil {
-		return nil
-	}
-	w, err := Named("workload", r.Plan.Workload, r.catalog.Workloads(r.Plan, r.claimedModel()))
-	if err != nil {
-		return nil
-	}
-	checks, err := w.Checks()
-	if err != nil {
-		return nil
-	}
-	return early.New(checks)
 }
 
 func exists(file string) bool {
@@ -228,8 +212,9 @@ func (r *running) recordRun() (err error) {
 		return withCause(BadData, fmt.Errorf("create journal: %w", err))
 	}
 	out := r.recordHistory(journal, &info)
+	info.Injected = append([]string{}, r.nemesis.Injected()...) // nil would mean that they are unknown
 	recordValidPromise(&info, r.Experiment, r.system, out.Unplanned)
-	r.reusable = len(out.Problems) == 0 && leavesNoTraces(r.Experiment) && withdrawalReason(r.system) == ""
+	r.reusable = len(out.Problems) == 0 && !r.leavesTraces(info.Injected) && withdrawalReason(r.system) == ""
 	if r.MeasureMemory {
 		info.Memory = measureMemory(r.ctx, r.system.Cluster())
 	}
@@ -258,7 +243,8 @@ func (r *running) recordHistory(journal history.Recorder, info *plan.Info) recor
 		Journal: maskingJournal{journal, r.Plan.Endpoint}, Watch: r.event, Phase: func(s string) { r.phase("%s", s) },
 		Judge: r.earlyJudge(info.Virtual), Found: r.reportViolation,
 		Short:      r.VerdictOnly && !info.Virtual, // the caller makes another run instead
-		FinalReads: r.claimedModel() == plan.Durable,
+		FinalReads: r.claim(r.versions).Model == plan.Durable,
+		OnBegin:    func(n *nemesis.Nemesis) { r.nemesis = n },
 		Boot:       info.Boot,
 		Removed:    !r.KeepCluster && !r.Topology.External && r.Reuse == nil && borrowed(r.system) == "",
 	}

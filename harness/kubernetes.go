@@ -12,16 +12,16 @@ import (
 	"github.com/capstan-dev/capstan/harness/internal/load"
 	"github.com/capstan-dev/capstan/harness/internal/remote"
 	"github.com/capstan-dev/capstan/internal/clientpod"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
 	"github.com/capstan-dev/capstan/internal/humanize"
+	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/targets"
 )
 
 // DockerFaults lists the kinds of faults that capstan cannot cause on Kubernetes,
 // because they need the machine of a node or replace its container.
-func DockerFaults() []string {
-	return append(targets.ClockFaults(), "crash", "disk-full", "disk-readonly", "disk-slow", "disk-error", "disk-damage", "cpu", "memory", "upgrade")
-}
+func DockerFaults() []string { return faultkinds.DockerOnly(faultkinds.Named()) }
 
 // placeNodes checks where the plan wants the nodes to run, and gives the topology
 // the faults that are possible there.
@@ -48,11 +48,7 @@ func (s *Experiment) placeNodes(p plan.Plan) error {
 		if p.Disk != "" && p.Disk != plan.Disks()[0] {
 			refuse("disk", "disks of the kind %s only work in Docker", p.Disk)
 		}
-		faults := slices.DeleteFunc(slices.Clone(s.Topology.Faults), func(kind string) bool { return slices.Contains(DockerFaults(), kind) })
-		if slices.Contains(faults, "isolate") {
-			faults = append(faults, "machine")
-		}
-		s.Topology.Faults = faults
+		s.moveFaultsToKubernetes()
 	default:
 		for _, f := range [][2]string{{"context", p.Context}, {"namespace", p.Namespace}, {"agent-image", p.AgentImage}} {
 			if f[1] != "" {
@@ -63,17 +59,29 @@ func (s *Experiment) placeNodes(p plan.Plan) error {
 	return errors.Join(errs...)
 }
 
+// moveFaultsToKubernetes takes the powers of Docker from the topology, and gives it machines.
+func (s *Experiment) moveFaultsToKubernetes() {
+	t := s.Topology
+	t.Faults = slices.DeleteFunc(slices.Clone(t.Faults), func(name string) bool {
+		return faultkinds.Needs(s.kinds.Kind(name))&faultkinds.OnlyDocker != 0
+	})
+	if machine := nemesis.Machine(); s.kinds.Missing(t.Faults, machine) == nemesis.Machines {
+		t.Faults = append(t.Faults, machine.Name)
+	}
+	s.Topology = t.WithKinds(s.catalog.Faults)
+}
+
 // explainByEngine returns an error if the engine is the reason why a topology lacks
-// a kind of fault.
-func explainByEngine(p plan.Plan, kind string, t targets.Topology) error {
+// the powers for a kind of fault.
+func explainByEngine(p plan.Plan, kind string, missing nemesis.Powers, t targets.Topology) error {
 	switch {
-	case (t.Pods || p.On == plan.OnKubernetes) && slices.Contains(DockerFaults(), kind):
+	case (t.Pods || p.On == plan.OnKubernetes) && missing&faultkinds.OnlyDocker != 0:
 		return fmt.Errorf("fault %s only works in Docker, because capstan has no access to the machines of Kubernetes", kind)
-	case t.Pods && slices.Contains(targets.ContainerFaults(), kind):
-		return fmt.Errorf("fault %s cannot work in your own pods: the first process of a container ignores SIGKILL and SIGSTOP from inside its pod, "+
-			"and the kubelet decides when it starts again; use stop, delete or delete(now)", kind)
-	case kind == "machine" && p.On != plan.OnKubernetes && slices.Contains(t.Faults, "isolate"):
-		return errors.New("fault machine needs nodes on several machines, which only Kubernetes has")
+	case t.Pods && missing&faultkinds.OnProcesses != 0:
+		return fmt.Errorf("fault %s cannot work in your own pods: the first process of a container ignores SIGKILL and SIGSTOP "+
+			"from inside its pod, and the kubelet decides when it starts again; use stop, delete or delete(now)", kind)
+	case missing == nemesis.Machines && p.On != plan.OnKubernetes:
+		return fmt.Errorf("fault %s only works on Kubernetes", kind)
 	}
 	return nil
 }

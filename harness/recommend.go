@@ -45,7 +45,7 @@ func (s Experiment) strongerSetup(now string, versions map[string]string, faults
 	for _, t := range s.Target.Topologies() {
 		if t.Name != s.Topology.Name && !t.External {
 			spec.Topology, spec.Nodes = t.Name, t.Nodes
-			try(s.Target.Name()+"/"+t.Name, t, defaultLevels(t))
+			try(s.Target.Name()+"/"+t.Name, t.WithKinds(s.catalog.Faults), defaultLevels(t))
 		}
 	}
 	return best

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,6 +15,8 @@ import (
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
+	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
 )
@@ -63,7 +66,12 @@ func runPlan(t *testing.T, text string) string {
 	if err != nil {
 		return err.Error()
 	}
-	s, err := catalog.All().Resolve(p)
+	all := catalog.All()
+	all.Faults = slices.DeleteFunc(all.Faults, func(k nemesis.Kind) bool { // so that a new kind changes no message
+		_, named := faultkinds.Find(faultkinds.Named(), k.Name)
+		return !named
+	})
+	s, err := all.Resolve(p)
 	if err != nil {
 		return err.Error()
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/harness/internal/streams"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
 	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/suggest"
 	"github.com/capstan-dev/capstan/nemesis"
@@ -46,6 +47,7 @@ type Experiment struct {
 	AnyFaults bool
 
 	catalog   Catalog
+	kinds     faultkinds.Set
 	endpoints []string // with their secrets
 }
 
@@ -107,7 +109,7 @@ func (c Catalog) findTopology(name string, external bool) (targets.Target, targe
 // workload and faults in the catalog. The error describes everything that is
 // wrong, not only the first mistake.
 func (c Catalog) Resolve(p plan.Plan) (Experiment, error) {
-	s := Experiment{catalog: c}
+	s := Experiment{catalog: c, kinds: faultkinds.NewSet(c.Faults)}
 	var errs []error
 	var err error
 	p = currentNames(p)
@@ -118,6 +120,7 @@ func (c Catalog) Resolve(p plan.Plan) (Experiment, error) {
 		if t, ok := s.Target.(targets.Secrets); ok {
 			p.Endpoint = p.Endpoint.AlsoMask(t.Secrets()...)
 		}
+		s.Topology = s.Topology.WithKinds(c.Faults)
 		c.Faults = nemesis.ForNodes(c.Faults, s.Topology.Names)
 		p.Target = strings.TrimSuffix(s.Target.Name()+"/"+s.Topology.Name, "/")
 		p, err = fillTopology(p, s.Topology)
@@ -332,8 +335,8 @@ func DiskFor(kinds []nemesis.Kind, faults []plan.Fault) string {
 			continue // checkFaults reports the error
 		}
 		for _, name := range nemesis.KindNames(f) {
-			i := slices.IndexFunc(kinds, func(k nemesis.Kind) bool { return k.Name == name })
-			best = max(best, slices.Index(plan.Disks(), kinds[i].Disk))
+			k, _ := faultkinds.Find(kinds, name)
+			best = max(best, slices.Index(plan.Disks(), faultkinds.Disk(k)))
 		}
 	}
 	if best == 0 {
@@ -364,7 +367,7 @@ func (c Catalog) checkFaults(p *plan.Plan, t targets.Topology) []error {
 		f, err := nemesis.Parse(c.Faults, entry.Name)
 		if err == nil {
 			p.Faults[i].Name = f.Name()
-			err = checkFaultSupport(*p, f, t)
+			err = c.checkFaultSupport(*p, f, t)
 			if least := nemesis.MinNodes(f); err == nil && t.Max > 0 && !t.Pods && p.Nodes < least {
 				err = fmt.Errorf("fault %s needs at least %d nodes, the cluster has %d", f.Name(), least, p.Nodes)
 			}
@@ -374,27 +377,36 @@ func (c Catalog) checkFaults(p *plan.Plan, t targets.Topology) []error {
 	return errs
 }
 
-func checkFaultSupport(p plan.Plan, f nemesis.Fault, t targets.Topology) error {
-	target := p.Target
+func (c Catalog) checkFaultSupport(p plan.Plan, f nemesis.Fault, t targets.Topology) error {
 	if t.Max == 0 { // the target is unknown
 		return nil
 	}
-	for _, kind := range nemesis.KindNames(f) {
-		if slices.Contains(t.Faults, kind) {
-			continue
+	for _, name := range nemesis.KindNames(f) {
+		if !slices.Contains(t.Faults, name) {
+			return explainRefusal(p, faultkinds.NewSet(c.Faults), name, t)
 		}
-		if err := explainByEngine(p, kind, t); err != nil {
-			return err
-		}
-		if t.External {
-			return fmt.Errorf("fault %s needs power over the nodes, and capstan does not run %s: it can only cut its clients off, with fault clients. "+
-				"If the nodes are containers, `capstan attach` can break them", kind, target)
-		}
-		if plan.IsFileName(target) && slices.Equal(t.Faults, []string{"clients"}) {
-			return fmt.Errorf("fault %s needs power over the nodes: use compose, build or image in %s instead of endpoints, or choose the fault clients", kind, target)
-		}
-		return fmt.Errorf("target %s cannot have fault %s; it can have: %s",
-			target, kind, strings.Join(append(slices.Clone(t.Faults), "none"), ", "))
 	}
 	return nil
+}
+
+// explainRefusal says why a topology does not offer a kind of fault, and what to do instead.
+func explainRefusal(p plan.Plan, kinds faultkinds.Set, name string, t targets.Topology) error {
+	missing := kinds.Missing(t.Faults, kinds.Kind(name))
+	err := explainByEngine(p, name, missing, t)
+	switch {
+	case err != nil:
+	case t.External:
+		err = fmt.Errorf("fault %s needs power over the nodes, and capstan does not run %s: it can only cut its clients off, "+
+			"with fault clients. If the nodes are containers, `capstan attach` can break them", name, p.Target)
+	case plan.IsFileName(p.Target) && kinds.Powers(t.Faults) == nemesis.ClientLinks:
+		err = fmt.Errorf("fault %s needs power over the nodes: use compose, build or image in %s instead of endpoints, "+
+			"or choose the fault clients", name, p.Target)
+	default:
+		err = fmt.Errorf("target %s cannot have fault %s; it can have: %s",
+			p.Target, name, strings.Join(append(slices.Clone(t.Faults), "none"), ", "))
+	}
+	if missing == 0 { // the topology has left out the name
+		return err
+	}
+	return fmt.Errorf("%w (%s needs %v)", err, name, missing)
 }

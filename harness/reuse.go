@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
-	"github.com/capstan-dev/capstan/nemesis"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
 	"github.com/capstan-dev/capstan/targets"
 )
 
@@ -35,16 +35,9 @@ const (
 	reuseTimeout = 15 * time.Second
 )
 
-// leavesNoTraces returns true if the faults of an experiment leave no traces in the cluster. Other
-// faults, like damage to a disk or a change of the members, may leave traces that no check finds.
-func leavesNoTraces(s Experiment) bool {
-	harmless := []string{"partition", "isolate", "machine", "clients", "delay", "loss", "duplicate", "reorder", "rate", "kill", "stop", "pause", "suspend"}
-	if s.Plan.Nodes == 1 { // no other node has the data that this node loses in a crash
-		harmless = append(harmless, "crash")
-	}
-	return !slices.ContainsFunc(s.Schedule, func(step nemesis.Step) bool {
-		return slices.ContainsFunc(nemesis.KindNames(step.Fault), func(kind string) bool { return !slices.Contains(harmless, kind) })
-	})
+// leavesTraces returns true if one of these kinds of faults may have changed the cluster for later runs.
+func (s Experiment) leavesTraces(injected []string) bool {
+	return slices.ContainsFunc(injected, func(name string) bool { return faultkinds.LeavesTraces(s.kinds.Kind(name), s.Plan.Nodes) })
 }
 
 // describeRequest describes the cluster that an experiment needs, as a text that can be compared.

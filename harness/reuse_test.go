@@ -10,6 +10,7 @@ import (
 
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
+	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/targets"
 )
@@ -56,12 +57,17 @@ func TestRunsShareACluster(t *testing.T) {
 	i := slices.IndexFunc(all.Targets, func(t targets.Target) bool { return t.Name() == "sim" })
 	l := &lending{Target: all.Targets[i]}
 	all.Targets[i] = l
+	for _, k := range []nemesis.Kind{nemesis.Kill(), nemesis.Crash()} {
+		k.Name = "new-" + k.Name
+		all.Faults = append(all.Faults, k)
+	}
 	reuse := new(harness.Reuse)
 	for n, c := range []struct {
 		nodes           int
 		workload, fault string
 		started, closed int
-	}{{5, "set", "partition", 1, 0}, {5, "counter", "kill", 1, 0}, {4, "set", "kill", 2, 1}, {4, "set", "clock", 2, 2}, {4, "set", "pause", 3, 2}} {
+	}{{5, "set", "partition", 1, 0}, {5, "counter", "kill", 1, 0}, {4, "set", "kill", 2, 1}, {4, "set", "clock", 2, 2}, {4, "set", "pause", 3, 2},
+		{4, "set", "new-kill", 3, 2}, {4, "set", "new-crash", 3, 3}} {
 		p := plan.Default()
 		p.Target, p.Workload, p.Nodes, p.TimeLimit, p.Faults = "sim/crdt", c.workload, c.nodes, 5*time.Second, []plan.Fault{{Name: c.fault}}
 		s, err := all.Resolve(p)

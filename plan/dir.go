@@ -77,6 +77,9 @@ type Info struct {
 	ClaimSource    string `json:"claim_source,omitempty"`
 	ClaimCondition string `json:"claim_condition,omitempty"`
 	ClaimWithdrawn string `json:"claim_withdrawn,omitempty"`
+	// Injected lists the kinds of faults whose injection began. They decide whether the
+	// promise applies. Injected is nil in runs of older versions of capstan.
+	Injected []string `json:"injected,omitzero"`
 	// Stronger is a setup of the same system for which more is promised, or nil.
 	Stronger *Setup `json:"stronger,omitempty"`
 	// DefaultLevel has the values that the levels have if a plan does not set them.

@@ -2,6 +2,7 @@ package faultkinds
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/capstan-dev/capstan/nemesis"
 )
@@ -9,7 +10,11 @@ import (
 // Named returns the kinds by whose names topologies and claims describe themselves.
 // A new kind does not belong here: programs and files that leave out one of these
 // names mean it, but they could not know a later one.
-func Named() []nemesis.Kind {
+func Named() []nemesis.Kind { return slices.Clone(named()) }
+
+// named never changes. It is built once, because the search for a stronger promise asks
+// for thousands of claims.
+var named = sync.OnceValue(func() []nemesis.Kind {
 	return []nemesis.Kind{
 		nemesis.Partition(), nemesis.Isolate(), nemesis.Machine(), nemesis.Clients(),
 		nemesis.Delay(), nemesis.Loss(), nemesis.Duplicate(), nemesis.Reorder(), nemesis.Corrupt(), nemesis.Rate(),
@@ -20,7 +25,7 @@ func Named() []nemesis.Kind {
 		nemesis.CPU(), nemesis.Memory(),
 		nemesis.Remove(), nemesis.Replace(), nemesis.Transfer(), nemesis.Upgrade(), nemesis.Mix(),
 	}
-}
+})
 
 // Find returns the first kind with the name.
 func Find(kinds []nemesis.Kind, name string) (nemesis.Kind, bool) {
@@ -43,12 +48,12 @@ func Names(kinds []nemesis.Kind, fits func(nemesis.Kind) bool) (names []string) 
 
 // Within returns the names of the Named kinds that need some of these powers, and no others.
 func Within(p nemesis.Powers) []string {
-	return Names(Named(), func(k nemesis.Kind) bool { return Needs(k) != 0 && Needs(k)&^p == 0 })
+	return Names(named(), func(k nemesis.Kind) bool { return Needs(k) != 0 && Needs(k)&^p == 0 })
 }
 
 // With returns the names of the Named kinds that have one of these effects.
 func With(e nemesis.Effects) []string {
-	return Names(Named(), func(k nemesis.Kind) bool { return effects(k)&e != 0 })
+	return Names(named(), func(k nemesis.Kind) bool { return effects(k)&e != 0 })
 }
 
 // Set is the kinds of a catalog. It knows what the names in a topology or a claim
@@ -62,10 +67,9 @@ type Set struct {
 
 // NewSet returns the Set for the kinds of a catalog.
 func NewSet(kinds []nemesis.Kind) Set {
-	named := Named()
-	s := Set{known: slices.Concat(kinds, named)}
+	s := Set{known: slices.Concat(kinds, named())}
 	for _, k := range kinds {
-		if _, found := Find(named, k.Name); !found || k.Needs&OnlyKubernetes != 0 {
+		if _, found := Find(named(), k.Name); !found || k.Needs&OnlyKubernetes != 0 {
 			s.unnamed = append(s.unnamed, k)
 		}
 	}
@@ -81,13 +85,20 @@ func (s Set) Kind(name string) nemesis.Kind {
 // Unnamed returns the names of the kinds that count by their needs and effects.
 func (s Set) Unnamed() []string { return Names(s.unnamed, func(nemesis.Kind) bool { return true }) }
 
-// Missing returns the powers that a kind needs, and that none of the offered kinds needs.
-func (s Set) Missing(offered []string, k nemesis.Kind) nemesis.Powers {
-	missing := Needs(k)
+// Powers returns the powers of a topology that offers these kinds.
+func (s Set) Powers(offered []string) (p nemesis.Powers) {
 	for _, name := range offered {
-		missing &^= Needs(s.Kind(name))
+		p |= Needs(s.Kind(name))
 	}
-	return missing
+	if p&nemesis.Processes != 0 {
+		p |= nemesis.Shutdown
+	}
+	return p
+}
+
+// Missing returns the powers that a kind needs, and that a topology with the offered kinds lacks.
+func (s Set) Missing(offered []string, k nemesis.Kind) nemesis.Powers {
+	return Needs(k) &^ s.Powers(offered)
 }
 
 // Offered adds to the faults of a topology the kinds that need no further powers.

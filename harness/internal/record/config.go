@@ -39,6 +39,8 @@ type Config struct {
 	Removed bool
 	// Remote, if set, makes the calls instead of this process.
 	Remote Remote
+	// OnBegin, if set, gets the nemesis of the run, before the first fault and the first check.
+	OnBegin func(*nemesis.Nemesis)
 }
 
 // Remote clients run in other processes.

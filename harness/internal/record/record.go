@@ -81,6 +81,9 @@ func begin(ctx, stop context.Context, c Config) *run {
 		nemesis: nemesis.New(cl, r.timeline.Runtime, streams.Nemesis.Of(c.Plan.Seed).Uint64()),
 		kinds:   map[string]bool{},
 	}
+	if c.OnBegin != nil {
+		c.OnBegin(r.nemesis.nemesis)
+	}
 	r.release = append(r.release, r.stopLoad, r.nemesis.allowHealing(ctx, c.Removed))
 	r.unplanned = &unplanned{n: r.nemesis}
 	if c.Remote != nil {

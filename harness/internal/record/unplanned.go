@@ -11,6 +11,8 @@ import (
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/harness/internal/stall"
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
+	"github.com/capstan-dev/capstan/nemesis"
 )
 
 // unplanned records what happens during a run without capstan's doing. Such an
@@ -46,7 +48,7 @@ func (u *unplanned) close(ctx context.Context) []history.FaultDetail {
 	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
 	defer cancel()
 	for _, d := range slices.Clone(u.open) { // these are on nodes, because a pause of capstan ends at once
-		if isolated := strings.Contains(d.Fault, "isolate"); isolated || u.n.cluster.Procs == nil {
+		if effectsOf(d.Fault)&nemesis.CutsPeers != 0 || u.n.cluster.Procs == nil {
 			continue
 		}
 		if s, err := u.n.cluster.Procs.State(limit, d.Nodes[0]); err == nil && s == cluster.Running {
@@ -55,6 +57,16 @@ func (u *unplanned) close(ctx context.Context) []history.FaultDetail {
 	}
 	return u.all
 }
+
+// effectsOf returns the effects of the kind after which an unplanned fault is named.
+func effectsOf(fault string) nemesis.Effects {
+	name := history.FaultDetail{Fault: strings.TrimPrefix(fault, history.Unplanned+" ")}.Kind()
+	k, _ := faultkinds.Find(faultkinds.Named(), name)
+	return k.Effects
+}
+
+// OwnPause is the unplanned fault in which capstan itself stood still, and not the system.
+const OwnPause = history.Unplanned + " freeze(capstan)"
 
 // probeTimeout limits the time for asking whether the servers run.
 const probeTimeout = 5 * time.Second
@@ -68,7 +80,8 @@ func (u *unplanned) record(i cluster.Incident) {
 	switch {
 	case i.Over:
 		u.end(at, i.Node, fault, i.What)
-	case (i.Fault == "kill" || i.Fault == "stop") && u.n.nemesis.MayHaveKilled(i.Node): // the heal of the fault says that the server had died
+	case effectsOf(fault)&(nemesis.EndsServer|nemesis.StopsServer) != 0 && u.n.nemesis.MayHaveKilled(i.Node):
+		// the heal of the fault says that the server had died
 	default:
 		u.begin(at, history.FaultDetail{Fault: fault, Nodes: []string{i.Node}, Proof: i.What})
 	}
@@ -106,7 +119,7 @@ func (u *unplanned) end(at time.Duration, node, fault, proof string) {
 // recordPause records that this process or the whole machine did not run.
 func (u *unplanned) recordPause(p stall.Pause) {
 	now := u.n.timeline.Now()
-	d := history.FaultDetail{Fault: history.Unplanned + " freeze(capstan)", Proof: fmt.Sprintf("capstan did not run for %v: somebody stopped it, or the machine was too busy", p.Stopped.Round(time.Millisecond))}
+	d := history.FaultDetail{Fault: OwnPause, Proof: fmt.Sprintf("capstan did not run for %v: somebody stopped it, or the machine was too busy", p.Stopped.Round(time.Millisecond))}
 	if p.Suspended > 0 {
 		d = history.FaultDetail{Fault: history.Unplanned + " pause(machine)", Proof: fmt.Sprintf("the machine was suspended for %v", p.Suspended.Round(time.Millisecond))}
 	}
