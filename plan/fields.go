@@ -29,7 +29,7 @@ func planFields() []field[Plan] {
 		{"format", "Version of the file's format. Without it, the words of every version work.", value[Plan]{
 			schema{"type": "integer", "minimum": 1, "maximum": formatVersion}, func(d *decoder, n *yaml.Node, at string, _ *Plan) { d.readInteger(n, at, 1, formatVersion) }}},
 		{"title", "What the plan is to show, in one sentence.", name(func(p *Plan) *string { return &p.Title })},
-		{"expect", "The result that the plan expects. Another result is a failure.", oneOf(Expectations(), func(p *Plan) *string { return &p.Expect })},
+		{"expect", "The result that counts as success.", oneOf(Expectations(), func(p *Plan) *string { return &p.Expect })},
 		{"require", "Bounds for measured figures, like {p99: 200ms}. If one is missed, the exit code is 4.", value[Plan]{
 			requireSchema(), func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Require = d.readRequirements(n, at, p.Require) }}},
 		{"stop", "Bounds that end the run early if it misses one for some time, like {p99: 2s, for: 10s}.", value[Plan]{
@@ -50,21 +50,21 @@ func planFields() []field[Plan] {
 			schema{"type": "object", "additionalProperties": schema{"not": schema{"type": []string{"array", "object", "null"}}}},
 			func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Level = d.readLevels(n, at, p.Level) }}},
 		{"ops-per-key", "Operations on a key before the clients use a new one. Default: the workload's.", integer(1, 1e6, func(p *Plan) *int { return &p.OpsPerKey })},
-		{"clients-from", "Number of pods over which the clients are spread, on Kubernetes. Default: 1.", integer(1, 100, func(p *Plan) *int { return &p.ClientsFrom })},
+		{"clients-from", "Number of pods for the clients, on Kubernetes. Default: 1.", integer(1, 100, func(p *Plan) *int { return &p.ClientsFrom })},
 		{"concurrency", "Number of clients at the same time.", integer(1, 100000, func(p *Plan) *int { return &p.Concurrency })},
-		{"rate", "Operations per second of all clients together. 0 means as many as they can do.", value[Plan]{
+		{"rate", "Operations per second of all clients together; 0 for no limit.", value[Plan]{
 			schema{"anyOf": []schema{{"type": "number", "minimum": 0, "maximum": maxRate}, {"type": "string", "pattern": `^[0-9]+(\.[0-9]+)?(/s)?$`}}},
 			func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Rate = d.readRate(n, at) }}},
 		{"time-limit", "Time during which the clients send operations.", duration(func(p *Plan) *time.Duration { return &p.TimeLimit })},
 		{"boot-timeout", "Time that the cluster may take to become ready.", duration(func(p *Plan) *time.Duration { return &p.BootTimeout })},
 		{"op-timeout", "Time after which the outcome of an operation is unknown.", duration(func(p *Plan) *time.Duration { return &p.OpTimeout })},
-		{"client-pause", "Time for which a client sometimes stops while it holds a lock, as in a garbage collection.", durationOrZero(func(p *Plan) *time.Duration { return &p.ClientPause })},
+		{"client-pause", "Time for which a client sometimes stops while it holds a lock.", durationOrZero(func(p *Plan) *time.Duration { return &p.ClientPause })},
 		{"quiesce", "Quiet time between the last heal and the final reads.", durationOrZero(func(p *Plan) *time.Duration { return &p.Quiesce })},
 		{"check-timeout", "Time that each check may take.", duration(func(p *Plan) *time.Duration { return &p.CheckTimeout })},
 		{"check-memory", "Memory that the checks may use.", size(func(p *Plan) *int64 { return &p.CheckMemory })},
-		{"seed", "Seed of everything that is random. The same seed gives the same faults and operations.", value[Plan]{
+		{"seed", "The same seed gives the same faults and operations.", value[Plan]{
 			schema{"type": []string{"integer", "string"}, "minimum": 0, "pattern": "^[0-9]+$"}, func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Seed = d.readSeed(n, at) }}},
-		{"disk", "Kind of disk for the data of the nodes. Default: what the faults need.", oneOf(Disks(), func(p *Plan) *string { return &p.Disk })},
+		{"disk", "Kind of disk for the data. Default: what the faults need.", oneOf(Disks(), func(p *Plan) *string { return &p.Disk })},
 		{"node-memory", "Memory of each node, like 512MiB. Default: the target's.", size(func(p *Plan) *int64 { return &p.NodeMemory })},
 		{"node-cpus", "CPUs that each node may use, like 0.5. Default: the target's.", value[Plan]{
 			schema{"type": "number", "minimum": minCPUs, "maximum": maxCPUs}, func(d *decoder, n *yaml.Node, at string, p *Plan) { p.NodeCPUs = d.readCPUs(n, at) }}},
@@ -77,7 +77,7 @@ func planFields() []field[Plan] {
 			schema{}, func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Exclude = d.readChoices(n, at) }}},
 		{"include", "Adds a run for each entry, like {nodes: 7, expect: violation}, with these values.", value[Plan]{
 			schema{}, func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Include = d.readChoices(n, at) }}},
-		{"repeat", "How often each run is made, each time with another seed.", integer(1, maxCells, func(p *Plan) *int { return &p.Repeat })},
+		{"repeat", "With how many seeds each run is made.", integer(1, maxCells, func(p *Plan) *int { return &p.Repeat })},
 		{"faults", "The faults and their times. [] means none. Default: a recurring partition.", value[Plan]{
 			faultsSchema(), func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Faults = d.readFaults(n, at) }}},
 	}
