@@ -83,7 +83,8 @@ Without --model, capstan checks a run directory as its workload requires, or as
 	cmd.Flags().BoolVar(&o.NegativeBalances, "negative-balances", false, "bank: accounts may be below zero")
 	cmd.Flags().BoolVar(&o.NoDuplicates, "no-duplicates", false, "total-queue: no element may come out more often than it was enqueued")
 	cmd.Flags().StringVar(&certificate, "certificate", "", "write the linearization of each key to `FILE`, for 'capstan verify'")
-	cmd.Flags().DurationVar(&o.Timeout, "timeout", 2*time.Minute, "`TIME` for the check of each file; if the time runs out, the verdict is unknown")
+	cmd.Flags().DurationVar(&o.Timeout, "timeout", 2*time.Minute,
+		"`TIME` for the check of each file; if the time runs out, the verdict is unknown")
 	cmd.Flags().StringVar(&f.memory, "memory", "4GiB",
 		"`SIZE` of the memory for the check, not counting the history itself; if the check needs more, the verdict is unknown")
 	cmd.Flags().StringVar(&report, "report", "", "write a run directory `DIR` with report.html, results.json and junit.xml")

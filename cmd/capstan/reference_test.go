@@ -63,13 +63,15 @@ func generateReference(t *testing.T) string {
 		}
 	}
 	b.WriteString("# Reference\n\n<!-- Generated: go test ./cmd/capstan -run Reference -update -->\n")
-	table("## Plans\n\n[CI](ci.md#a-plan-file) has an example. Flags override the fields of the same name.", "field", schemaRows(plan.Properties))
+	table("## Plans\n\n[CI](ci.md#a-plan-file) has an example. Flags override the fields of the same name.",
+		"field", schemaRows(plan.Properties))
 	table("### In `faults`", "field", schemaRows(faultAsMapping.Properties))
 	table("### In `require` and `stop`", "field", schemaRows(bounds))
 	table("## System files\n\n[Your own system](own.md) has examples.", "field", readRows(t, systemFieldsFile, "file"))
 	fmt.Fprintf(&b, "\nA role can have `%s`.\n", strings.Join(fieldsTaken(t, "roles: {other: {%s}}"), "`, `"))
 	table("### In `promises`", "field", readRows(t, systemFieldsFile, "promise"))
-	table("## Environment variables\n\nBesides those of AWS's and Google's libraries, capstan reads:", "variable", readRows(t, variablesFile, "read"))
+	table("## Environment variables\n\nBesides those of AWS's and Google's libraries, capstan reads:",
+		"variable", readRows(t, variablesFile, "read"))
 	table("The containers and client programs of a system file get:", "variable", readRows(t, variablesFile, "set"))
 	return b.String()
 }
