@@ -156,7 +156,7 @@ func TestWitnessOfALongHistory(t *testing.T) {
 // they ask for it.
 func TestImports(t *testing.T) {
 	const module = "github.com/capstan-dev/capstan/"
-	own := []string{module + "internal/search", module + "linearize/internal/judge", module + "linearize"}
+	own := []string{module + "internal/search", module + "linearize/internal/verdict", module + "linearize"}
 	for folder, more := range map[string][]string{".": nil, "./porcupine": {"github.com/anishathalye/porcupine", module + "linearize/porcupine"}} {
 		out, err := exec.Command("go", "list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", folder).Output()
 		got, want := slices.Sorted(slices.Values(strings.Fields(string(out)))), slices.Sorted(slices.Values(slices.Concat(own, more)))
