@@ -9,6 +9,7 @@ import (
 
 	"github.com/capstan-dev/capstan/checker/internal/linear/register"
 	"github.com/capstan-dev/capstan/checker/internal/linear/spec"
+	"github.com/capstan-dev/capstan/internal/testneeds"
 )
 
 // BenchmarkRatio reports how many times as fast as porcupine the decider is, on
@@ -115,7 +116,7 @@ func crowdedHistory(before, n int) ([]register.Op, int) {
 // TestCrowd checks that the search finds a violation quickly if only a few
 // neighboring operations cause it.
 func TestCrowd(t *testing.T) {
-	for _, before := range []int{0, 1000, 20_000} {
+	for _, before := range []int{1000, 0, 20_000}[:testneeds.Size(1, 3)] {
 		for _, n := range []int{2, 8, 14, 30} {
 			ops, values := crowdedHistory(before, n)
 			start := time.Now()
