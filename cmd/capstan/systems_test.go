@@ -24,12 +24,10 @@ type systemRun struct {
 	want                    checker.Verdict
 }
 
-// systemRuns leaves NATS to TestEachTopologyUnderPartition, because compiling its server takes minutes.
+// systemRuns has the built-in databases. TestEachTopologyUnderPartition also runs the brokers and the library, which takes much longer.
 func systemRuns() []systemRun {
 	return []systemRun{
 		{"cassandra/rf3", "set", "isolate(n3)", []string{"--level", "read=QUORUM", "--level", "write=QUORUM"}, checker.Valid},
-		{"kafka/cluster", "log", "isolate(n3)", nil, checker.Valid},
-		{"rabbitmq/cluster", "queue", "isolate(n3)", nil, checker.Valid},
 		{"mysql/semisync", "bank", "isolate(n3)", []string{"--level", "isolation=serializable"}, checker.Valid},
 		{"postgres/sync", "append", "isolate(n3)", []string{"--level", "isolation=serializable"}, checker.Valid},
 		{"redis/sentinel", "register", "isolate(n3)", []string{"--level", "read=replica"}, checker.Invalid},
@@ -51,7 +49,7 @@ func TestSystemsHaveImages(t *testing.T) {
 	}
 }
 
-// TestSystemsRun runs each system once, with a fault.
+// TestSystemsRun runs each database once, with a fault.
 func TestSystemsRun(t *testing.T) {
 	eng := targettest.Engine(t)
 	for _, r := range systemRuns() {
@@ -60,7 +58,7 @@ func TestSystemsRun(t *testing.T) {
 			if r.target == "etcd/cluster" {
 				r.flags = append(r.flags, "--image", image)
 			}
-			if r.target != "cassandra/rf3" && r.target != "kafka/cluster" { // three Java machines need all processors
+			if r.target != "cassandra/rf3" { // its three Java machines need all processors
 				t.Parallel()
 			}
 			run, told := r.run(t, eng, "--time-limit", "15s")
