@@ -81,7 +81,7 @@ func explainByEngine(p plan.Plan, kind string, missing nemesis.Powers, t targets
 		return fmt.Errorf("fault %s cannot work in your own pods: the first process of a container ignores SIGKILL and SIGSTOP "+
 			"from inside its pod, and the kubelet decides when it starts again; use stop, delete or delete(now)", kind)
 	case missing == nemesis.Machines && p.On != plan.OnKubernetes:
-		return fmt.Errorf("fault %s only works on Kubernetes", kind)
+		return fmt.Errorf("fault %s needs nodes on several machines, which only Kubernetes has", kind)
 	}
 	return nil
 }

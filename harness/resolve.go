@@ -405,7 +405,7 @@ func explainRefusal(p plan.Plan, kinds faultkinds.Set, name string, t targets.To
 		err = fmt.Errorf("target %s cannot have fault %s; it can have: %s",
 			p.Target, name, strings.Join(append(slices.Clone(t.Faults), "none"), ", "))
 	}
-	if missing == 0 { // the topology has left out the name
+	if missing == 0 || strings.Contains(err.Error(), missing.String()) { // 0: the topology has left out the name
 		return err
 	}
 	return fmt.Errorf("%w (%s needs %v)", err, name, missing)
