@@ -13,7 +13,8 @@ import (
 // Clock returns the fault kind that shifts the wall clock of nodes.
 func Clock() Kind {
 	return Kind{Name: "clock",
-		Doc:   "shift the wall clock of nodes by an offset; without an offset, by a random one from 0.1 s to 100 s in either direction (log-uniform)",
+		Doc: "shift the wall clock of nodes by an offset; " +
+			"without an offset, by a random one from 0.1 s to 100 s in either direction (log-uniform)",
 		Needs: Clocks, Effects: ShiftsClock,
 		Params: []Param{nodesParam("of", ""), signedParam("offset", "")},
 		make: func(name string, v values) (Fault, error) {
