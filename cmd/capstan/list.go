@@ -12,6 +12,7 @@ import (
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
 	"github.com/capstan-dev/capstan/harness/catalog/parts"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
 	"github.com/capstan-dev/capstan/internal/suggest"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/targets"
@@ -128,7 +129,7 @@ func topologyName(t targets.Target, top targets.Topology) string {
 func eachTopology(all []targets.Target, f func(targets.Target, targets.Topology)) {
 	for _, t := range all {
 		for _, top := range t.Topologies() {
-			f(t, top)
+			f(t, top.WithKinds(parts.Faults()))
 		}
 	}
 }
@@ -188,7 +189,8 @@ func listFaults(w io.Writer) {
 	for _, f := range parts.Faults() {
 		fmt.Fprintf(w, "%s\n    %s\n", f.Usage(), f.Doc)
 	}
-	fmt.Fprintf(w, "\nOnly in Docker, not with --on kubernetes: %s, and the target riak.\n", strings.Join(harness.DockerFaults(), ", "))
+	dockerOnly := faultkinds.DockerOnly(parts.Faults())
+	fmt.Fprintf(w, "\nOnly in Docker, not with --on kubernetes: %s, and the target riak.\n", strings.Join(dockerOnly, ", "))
 	fmt.Fprintln(w, "\nNODES is one, minority, minority-third, majority, all, primary, primaries, non-primary, same (as in the step before), names of nodes, or roles.")
 	fmt.Fprintln(w, "FAULT + 2s FAULT lets the second fault join the first, 2 s after that was in force. FAULT 5s @12s happens once; instead of a time, @leader-change,")
 	fmt.Fprintln(w, "@op:1000 and @info:5 wait for that moment. FAULT 5s every 10s recurs; jitter 0, from 20s and until 40s may follow.")
