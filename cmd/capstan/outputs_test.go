@@ -71,7 +71,7 @@ func TestEveryOutputIsInTheTable(t *testing.T) {
 		// These commands write only to standard output, to temporary files, and to the engine.
 		"plan", "validate", "schema", "compare", "serve", "list", "target", "verify", "export", "up", "attach", "fault", "shell",
 		"down", "doctor", "images", "clean", "version", "fault add", "fault heal", "fault ls", "images agent", "images build",
-		"images import", "images list", "target test",
+		"images import", "images list", "target test", "help",
 		// These flags name inputs.
 		"--plan", "--as-run", "--baseline", "--version-orders", "init --build", "init --compose",
 	}

@@ -1,13 +1,18 @@
 package arch
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"os"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
+	"unicode/utf8"
 )
 
 // eachGoFile parses all code of the module, tests too.
@@ -59,4 +64,41 @@ func TestConditionsHideNoWrite(t *testing.T) {
 			}
 		}
 	})
+}
+
+// maxLine is the greatest length of a line of new code. A tab counts as one.
+const maxLine = 140
+
+// longText matches a string that is better kept on one line, where a search finds it.
+var longText = regexp.MustCompile("\"[^\"]{40,}\"|`[^`]{40,}`")
+
+// TestLinesAreShort holds new code to maxLine. testdata/long-lines.list says how many
+// longer lines each folder may keep. These numbers only shrink.
+func TestLinesAreShort(t *testing.T) {
+	root := moduleRoot(t)
+	long := map[string][]string{}
+	eachGoFile(t, func(positions *token.FileSet, file *ast.File) {
+		name := positions.File(file.Pos()).Name()
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		dir, _ := filepath.Rel(root, filepath.Dir(name)) // both are absolute
+		for i, line := range strings.Split(string(text), "\n") {
+			if utf8.RuneCountInString(line) > maxLine && !longText.MatchString(line) {
+				long[dir] = append(long[dir], fmt.Sprintf("%s:%d", filepath.Base(name), i+1))
+			}
+		}
+	})
+	allowed := map[string]int{}
+	for _, line := range linesOf(t, "testdata/long-lines.list") {
+		dir, number, _ := strings.Cut(line, " ")
+		allowed[dir], _ = strconv.Atoi(number) // a bad number allows none
+	}
+	for dir, lines := range long {
+		if len(lines) > allowed[dir] {
+			t.Errorf("%s has %d lines of more than %d characters, want at most %d; break the new ones among %s",
+				dir, len(lines), maxLine, allowed[dir], strings.Join(lines, " "))
+		}
+	}
 }
