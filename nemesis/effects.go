@@ -1,5 +1,13 @@
 package nemesis
 
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/capstan-dev/capstan/cluster"
+)
+
 // Effects is a set of things that a fault may do to a system. A kind ends the
 // promises that another kind ends if it has all effects of that kind.
 type Effects uint32
@@ -26,3 +34,43 @@ const (
 	// and that have at least one, need to say so. For others, capstan assumes it.
 	LeavesTraces
 )
+
+// check returns an error if a state has an effect that is not in e. Such a fault would
+// not end the promises that it should, and a system would be accused of it.
+func (e Effects) check(w DesiredState) error {
+	procs := func(states ...ProcessState) bool {
+		return anyValue(w.Procs, func(s ProcessState) bool { return slices.Contains(states, s) })
+	}
+	var clients, peers bool
+	for link, cut := range w.Links.Cut {
+		toClients := link.From == cluster.Clients || link.To == cluster.Clients
+		clients = clients || cut != cluster.Open && toClients
+		peers = peers || cut != cluster.Open && !toClients
+	}
+	for _, c := range []struct {
+		happens bool
+		name    string
+		by      Effects // each of these says so
+	}{
+		{peers, "CutsPeers", CutsPeers},
+		{clients, "CutsClients", CutsClients | CutsPeers},
+		{len(w.Links.Shape) > 0, "DisturbsTraffic", DisturbsTraffic},
+		{procs(Crashed), "LosesUnsynced", LosesUnsynced},
+		{procs(Killed), "EndsServer", EndsServer | LosesUnsynced | RefusesWrites | FailsDisk},
+		{procs(Stopped), "StopsServer", StopsServer | EndsServer | LosesUnsynced},
+		{procs(Paused, Suspended) || len(w.Limits) > 0, "StallsServer", StallsServer},
+		{len(w.Clocks) > 0, "ShiftsClock", ShiftsClock},
+		{anyValue(w.Disks, func(d cluster.Disk) bool { return d.Delay > 0 }), "SlowsDisk", SlowsDisk},
+		{anyValue(w.Disks, func(d cluster.Disk) bool { return d.Full || d.ReadOnly }), "RefusesWrites", RefusesWrites},
+		{anyValue(w.Disks, func(d cluster.Disk) bool { return d.ReadErrors+d.WriteErrors+d.SyncErrors > 0 }), "FailsDisk", FailsDisk},
+	} {
+		if c.happens && e&c.by == 0 {
+			return fmt.Errorf("the action does more than its kind says; want %s in the field Effects", c.name)
+		}
+	}
+	return nil
+}
+
+func anyValue[V any](byNode map[string]V, fits func(V) bool) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(byNode)), fits)
+}

@@ -17,7 +17,8 @@ import (
 //
 // capstan brings about the Action's Desired state, proves it and heals it. What is
 // no such state goes into the verbs Do, Check and Undo, which bring their own proof.
-// The Action's fields Fault and Nodes may stay empty.
+// The Action's fields Fault and Nodes may stay empty. If its Desired state does
+// something that the kind's Effects do not say, the fault is not injected.
 //
 // The first parameter whose What is NODES chooses the nodes. If there is none, the
 // kind gets the first parameter "of", whose default is one random node.
@@ -116,5 +117,5 @@ func (f described) Resolve(ctx context.Context, c *cluster.Cluster, rng *rand.Ra
 	if err := wanted.check(c); err != nil {
 		return Action{}, fmt.Errorf("the action needs more than the field Needs of its kind says: %w", err)
 	}
-	return a, nil
+	return a, f.effects.check(a.Desired)
 }

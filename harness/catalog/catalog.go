@@ -28,7 +28,7 @@ func All() harness.Catalog {
 
 // readTarget returns the target that a file describes.
 func readTarget(path string) (targets.Target, error) {
-	t, err := own.ReadFile(path, parts.Faults()...)
+	t, err := own.ReadFileWithKinds(path, parts.Faults())
 	if err != nil {
 		return nil, err
 	}

@@ -157,6 +157,11 @@ func TestNewKindsMustProveThemselves(t *testing.T) {
 		{action: nemesis.Action{Do: verb(false)}},
 		{err: "the action does nothing"},
 		{action: nemesis.Action{Desired: nemesis.DesiredState{Limits: map[string]cluster.Limits{"n1": {CPU: 1}}}}, err: "has no limits"},
+		{action: nemesis.Action{Desired: nemesis.DesiredState{Clocks: map[string]cluster.Skew{"n1": {Offset: 1e9}}}}, err: "want ShiftsClock"},
+		{
+			action: nemesis.Action{Desired: nemesis.DesiredState{Procs: map[string]nemesis.ProcessState{"n1": nemesis.Killed}}},
+			err:    "want EndsServer",
+		},
 	} {
 		k := nemesis.NewKind(nemesis.Kind{Name: "mine"}, func(context.Context, nemesis.Choice) (nemesis.Action, error) { return c.action, nil })
 		run := runWith(t, "{target: sim/raft, time-limit: 3s, faults: ['mine 1s @1s']}", harness.Options{}, k)

@@ -57,7 +57,7 @@ func With(e nemesis.Effects) []string {
 }
 
 // Set is the kinds of a catalog. It knows what the names in a topology or a claim
-// stand for, also if the catalog lacks a Named kind.
+// stand for, also if the catalog lacks a Named kind. The zero Set knows only those.
 type Set struct {
 	known []nemesis.Kind
 	// unnamed are the kinds that count by their needs and effects. The kinds for
@@ -67,7 +67,7 @@ type Set struct {
 
 // NewSet returns the Set for the kinds of a catalog.
 func NewSet(kinds []nemesis.Kind) Set {
-	s := Set{known: slices.Concat(kinds, named())}
+	s := Set{known: kinds}
 	for _, k := range kinds {
 		if _, found := Find(named(), k.Name); !found || k.Needs&OnlyKubernetes != 0 {
 			s.unnamed = append(s.unnamed, k)
@@ -78,7 +78,10 @@ func NewSet(kinds []nemesis.Kind) Set {
 
 // Kind returns the kind with the name, or a kind without needs and effects.
 func (s Set) Kind(name string) nemesis.Kind {
-	k, _ := Find(s.known, name)
+	if k, found := Find(s.known, name); found {
+		return k
+	}
+	k, _ := Find(named(), name)
 	return k
 }
 

@@ -21,7 +21,7 @@ import (
 
 // system is the content of a file in which a user describes a system.
 type system struct {
-	kinds []nemesis.Kind // see ReadFile
+	kinds []nemesis.Kind // see ReadFileWithKinds
 	path  string
 	// name is the path, except for the systems of the library.
 	name, doc string
@@ -88,8 +88,11 @@ type system struct {
 
 // ReadFile reads the description of a system. The error lists all mistakes, each with
 // its line. A path like "library:mongodb" names a system that comes with capstan.
-// The promises of the file may name the given kinds of faults, besides the usual ones.
-func ReadFile(path string, kinds ...nemesis.Kind) (*Target, error) {
+func ReadFile(path string) (*Target, error) { return ReadFileWithKinds(path, nil) }
+
+// ReadFileWithKinds is like ReadFile. The promises of the file may name the given kinds
+// of faults, besides the usual ones.
+func ReadFileWithKinds(path string, kinds []nemesis.Kind) (*Target, error) {
 	text, name, err := readText(path)
 	if err != nil {
 		return nil, err
