@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capstan-dev/capstan/harness/internal/record"
 	"github.com/capstan-dev/capstan/harness/internal/streams"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/nemesis"
@@ -90,7 +91,9 @@ func InjectedFaults(h *history.History, limit time.Duration) (all []history.Wind
 			continue // nothing happened to the system
 		}
 		w.Fault = what
-		if w.StartErr == "" && w.Started && w.For > 0 {
+		// The first steps of a sequence may have done their harm, although the last never began.
+		begun := strings.HasPrefix(w.StartErr, record.CutShort) && len(w.Nodes)+len(w.Cut) > 0
+		if (begun || w.StartErr == "" && w.Started) && w.For > 0 {
 			all = append(all, w)
 		}
 	}

@@ -78,7 +78,7 @@ func planFields() []field[Plan] {
 		{"include", "Adds a run for each entry, like {nodes: 7, expect: violation}, with these values.", value[Plan]{
 			schema{}, func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Include = d.readChoices(n, at) }}},
 		{"repeat", "With how many seeds each run is made.", integer(1, maxCells, func(p *Plan) *int { return &p.Repeat })},
-		{"faults", "The faults and their times. [] means none. Default: a recurring partition.", value[Plan]{
+		{"faults", "The faults and their times. [] means none. Default: a recurring partition, or clients for one node.", value[Plan]{
 			faultsSchema(), func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Faults = d.readFaults(n, at) }}},
 	}
 }

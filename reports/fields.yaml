@@ -9,8 +9,9 @@ reports.Results:
   judged: The SHA-256 of each file that the verdict depends on, by its name in the run directory.
   verdict: "The worst verdict of all checks. valid: no violation was found. invalid: there is one. unknown: capstan could not decide."
   promise: >-
-    What a violation means. broken: the system broke a promise of its documentation. kept: the system never promised
-    otherwise. unknown: capstan could not decide. Absent without a violation, and for histories of other tools.
+    What a violation means. broken: the system broke a promise of its documentation. kept: the system promised nothing
+    else, or a fault ended the promise. unknown: capstan could not decide. Absent without a violation, and for histories
+    of other tools.
   reason: Why the worst check came to its verdict, in one sentence.
   checks: The result of each check of the history.
   required: >-

@@ -239,3 +239,21 @@ func TestEarlyStopFollowsThePromise(t *testing.T) {
 		}
 	}
 }
+
+// TestRepetitionKeepsAFaultThatWasCutShort ends a run between the steps of a sequence.
+func TestRepetitionKeepsAFaultThatWasCutShort(t *testing.T) {
+	run := runWith(t, "{target: sim/raft, time-limit: 3s, faults: ['pause + 30s kill 1s @1s']}", harness.Options{})
+	again, _ := harness.InjectedFaults(run.History, run.Plan.TimeLimit)
+	if len(again) == 0 || again[0].Fault != "pause + 30s kill" {
+		t.Errorf("the faults to repeat are %+v, want the sequence whose first step was injected", again)
+	}
+}
+
+func TestDefaultFaultFitsOneNode(t *testing.T) {
+	p := plan.Default()
+	p.Target, p.Nodes, p.Faults = "sim/lww", 1, nil
+	e, err := catalog.All().Resolve(p)
+	if err != nil || len(e.Plan.Faults) != 1 || e.Plan.Faults[0].Name != "clients" {
+		t.Errorf("got %v, %v; want the fault clients", e.Plan.Faults, err)
+	}
+}

@@ -13,7 +13,7 @@ file:
   nodes, memory: How many containers capstan starts (default 1), and the memory limit of each.
   entrypoint, command, env: As in Docker, with [variables](own.md#where-the-nodes-run).
   files: "Files to copy into each container: `{/kv: kv}`."
-  data: The folders that disk faults hit.
+  data: The folders that disk faults hit. These faults also need it in each role.
   logs: Log files in the containers, besides what they print.
   roles: Groups of nodes to which no client connects.
   port: The port at which the nodes answer.

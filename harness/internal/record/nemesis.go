@@ -17,6 +17,9 @@ import (
 	"github.com/capstan-dev/capstan/plan"
 )
 
+// CutShort begins the error of a fault whose injection did not get to its end.
+const CutShort = "the run ended before it was in force"
+
 // verifyTimeout is the time limit for the last measurement of a fault.
 const verifyTimeout = 30 * time.Second
 
@@ -94,7 +97,7 @@ func (n *nemesisTask) runFault(ctx context.Context, step nemesis.Step, at time.D
 	n.recordEvent(history.Invoke, "start", plain, nil)
 	detail, err := n.nemesis.Start(ctx, id, step.Fault)
 	if err != nil && ctx.Err() != nil && detail.State == history.Invalid {
-		err = fmt.Errorf("the run ended before it was in force: %w", err)
+		err = fmt.Errorf("%s: %w", CutShort, err)
 	}
 	detail.For = step.For
 	n.recordEvent(history.Info, "start", detail, err)
