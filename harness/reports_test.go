@@ -46,7 +46,7 @@ func TestReports(t *testing.T) {
 		got := runPlan(t, question)
 		want = strings.TrimSpace(want)
 		if want != got && !*update {
-			t.Errorf("%s: (-want +got)\n%s", question, cmp.Diff(want, got))
+			t.Errorf("%s: (-want +got; -update rewrites %s)\n%s", question, file, cmp.Diff(want, got))
 		}
 		out = append(out, question+"----\n"+got)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/capstan-dev/capstan/cluster"
 )
@@ -47,6 +48,7 @@ func (e Effects) check(w DesiredState) error {
 		clients = clients || cut != cluster.Open && toClients
 		peers = peers || cut != cluster.Open && !toClients
 	}
+	var missing []string
 	for _, c := range []struct {
 		happens bool
 		name    string
@@ -65,8 +67,11 @@ func (e Effects) check(w DesiredState) error {
 		{anyValue(w.Disks, func(d cluster.Disk) bool { return d.ReadErrors+d.WriteErrors+d.SyncErrors > 0 }), "FailsDisk", FailsDisk},
 	} {
 		if c.happens && e&c.by == 0 {
-			return fmt.Errorf("the action does more than its kind says; want %s in the field Effects", c.name)
+			missing = append(missing, c.name)
 		}
+	}
+	if len(missing) > 0 {
+		return fmt.Errorf("the action does more than its kind says; want %s in the field Effects", strings.Join(missing, " | "))
 	}
 	return nil
 }

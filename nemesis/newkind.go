@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,8 +18,8 @@ import (
 //
 // capstan brings about the Action's Desired state, proves it and heals it. What is
 // no such state goes into the verbs Do, Check and Undo, which bring their own proof.
-// The Action's fields Fault and Nodes may stay empty. If its Desired state does
-// something that the kind's Effects do not say, the fault is not injected.
+// The Action's fields Fault and Nodes may stay empty. If its Desired state goes
+// beyond the kind's Needs or Effects, the fault is not injected.
 //
 // The first parameter whose What is NODES chooses the nodes. If there is none, the
 // kind gets the first parameter "of", whose default is one random node.
@@ -32,42 +33,51 @@ func NewKind(k Kind, resolve func(context.Context, Choice) (Action, error)) Kind
 	}
 	nodes := k.Params[slices.IndexFunc(k.Params, Param.choosesNodes)].Name
 	k.make = func(name string, v values) (Fault, error) {
-		return described{name: name, needs: k.Needs, effects: k.Effects, spec: v.nodes(nodes), args: v, resolve: resolve}, nil
+		return described{name: name, kind: k, spec: v.nodes(nodes), args: v, resolve: resolve}, nil
 	}
 	return k
 }
 
 // Choice is what is known about one fault before it is injected. Its methods
 // return the argument for a parameter, or else the default, or else zero.
+// Asking for a parameter that the kind lacks is an error of the injection.
 type Choice struct {
 	Cluster *cluster.Cluster
 	// Nodes are the nodes that the fault hits.
 	Nodes []string
 	// Rand is the source of all further choices, so that a seed repeats them.
+	// A repetition on the same Nodes, as by `run --as-run`, may choose otherwise.
 	Rand *rand.Rand
 
 	args values
+	ask  func(param string)
+}
+
+func (c Choice) argsWith(param string) values {
+	if c.ask != nil {
+		c.ask(param)
+	}
+	return c.args
 }
 
 // Duration returns the argument for a DURATION.
-func (c Choice) Duration(param string) time.Duration { return c.args.duration(param) }
+func (c Choice) Duration(param string) time.Duration { return c.argsWith(param).duration(param) }
 
 // Number returns the argument for a NUMBER, a PROBABILITY, or a SIZE in bytes.
 func (c Choice) Number(param string) float64 {
-	if n, whole := c.args[param].(int64); whole {
+	if n, whole := c.argsWith(param)[param].(int64); whole {
 		return float64(n)
 	}
 	return c.args.number(param)
 }
 
 // Text returns the argument for a parameter with Words, or for any other text.
-func (c Choice) Text(param string) string { return c.args.text(param) }
+func (c Choice) Text(param string) string { return c.argsWith(param).text(param) }
 
 // described is a fault of a kind from NewKind.
 type described struct {
 	name    string
-	needs   Powers
-	effects Effects
+	kind    Kind
 	spec    nodeSpec
 	args    values
 	resolve func(context.Context, Choice) (Action, error)
@@ -76,7 +86,7 @@ type described struct {
 func (f described) Name() string { return f.name }
 
 func (f described) Applicable(c *cluster.Cluster) error {
-	if err := f.needs.check(c); err != nil {
+	if err := f.kind.Needs.check(c); err != nil {
 		return err
 	}
 	return errors.Join(f.checkDisks(c), f.spec.check(c))
@@ -85,13 +95,13 @@ func (f described) Applicable(c *cluster.Cluster) error {
 // checkDisks returns an error if the user has chosen a kind of disk that is too simple.
 func (f described) checkDisks(c *cluster.Cluster) error {
 	switch {
-	case f.needs&(Disks|DiskErrors) == 0:
+	case f.kind.Needs&(Disks|DiskErrors) == 0:
 		return nil
-	case f.effects&FailsDisk != 0:
+	case f.kind.Effects&FailsDisk != 0:
 		return c.Disks.Supports(cluster.Disk{SyncErrors: 1})
-	case f.effects&SlowsDisk != 0:
+	case f.kind.Effects&SlowsDisk != 0:
 		return c.Disks.Supports(cluster.Disk{Delay: time.Millisecond})
-	case f.needs&DiskErrors != 0:
+	case f.kind.Needs&DiskErrors != 0:
 		return c.Disks.Supports(cluster.Disk{Full: true})
 	}
 	return c.Disks.CrashLoses()
@@ -102,8 +112,14 @@ func (f described) Resolve(ctx context.Context, c *cluster.Cluster, rng *rand.Ra
 	if err != nil {
 		return Action{}, err
 	}
-	a, err := f.resolve(ctx, Choice{Cluster: c, Nodes: slices.Clone(nodes), Rand: rng, args: f.args})
-	if err != nil {
+	var misspelled error
+	ask := func(param string) {
+		if !f.kind.hasParam(param) {
+			misspelled = fmt.Errorf("the action asks for the parameter %q; want one of %s", param, f.kind.Usage())
+		}
+	}
+	a, err := f.resolve(ctx, Choice{Cluster: c, Nodes: slices.Clone(nodes), Rand: rng, args: f.args, ask: ask})
+	if err := cmp.Or(err, misspelled); err != nil {
 		return Action{}, err
 	}
 	a.Fault = f.name // reports and repetitions parse it again
@@ -117,5 +133,5 @@ func (f described) Resolve(ctx context.Context, c *cluster.Cluster, rng *rand.Ra
 	if err := wanted.check(c); err != nil {
 		return Action{}, fmt.Errorf("the action needs more than the field Needs of its kind says: %w", err)
 	}
-	return a, f.effects.check(a.Desired)
+	return a, errors.Join(f.kind.checkNeeds(wanted), f.kind.Effects.check(a.Desired))
 }

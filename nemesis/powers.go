@@ -2,6 +2,7 @@ package nemesis
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/capstan-dev/capstan/cluster"
@@ -106,4 +107,29 @@ func (w DesiredState) powers() (p Powers) {
 		}
 	}
 	return p
+}
+
+// checkNeeds returns an error if a kind does not name a power for each part of a
+// cluster that its action changes. Targets without that part would offer such a kind.
+func (k Kind) checkNeeds(changed Powers) error {
+	named := k.Needs
+	if k.Disk != "" || k.Effects&LosesUnsynced != 0 {
+		named |= Disks
+	}
+	var errs []error
+	for _, part := range []struct {
+		is, by Powers
+		names  string
+	}{
+		{ClientLinks, ClientLinks | PeerLinks | Traffic, "PeerLinks, ClientLinks or Traffic"},
+		{Processes, Processes | Shutdown | Freezer | Signals, "Processes, Shutdown, Freezer or Signals"},
+		{Clocks, Clocks, "Clocks"},
+		{Disks, Disks | DiskErrors, "Disks or DiskErrors"},
+		{Limits, Limits, "Limits"},
+	} {
+		if changed&part.is != 0 && named&part.by == 0 {
+			errs = append(errs, fmt.Errorf("the action needs more than its kind says; want %s in the field Needs", part.names))
+		}
+	}
+	return errors.Join(errs...)
 }

@@ -158,6 +158,7 @@ func TestNewKindsMustProveThemselves(t *testing.T) {
 		{err: "the action does nothing"},
 		{action: nemesis.Action{Desired: nemesis.DesiredState{Limits: map[string]cluster.Limits{"n1": {CPU: 1}}}}, err: "has no limits"},
 		{action: nemesis.Action{Desired: nemesis.DesiredState{Clocks: map[string]cluster.Skew{"n1": {Offset: 1e9}}}}, err: "want ShiftsClock"},
+		{action: nemesis.Action{Desired: nemesis.DesiredState{Clocks: map[string]cluster.Skew{"n1": {Offset: 1e9}}}}, err: "want Clocks"},
 		{
 			action: nemesis.Action{Desired: nemesis.DesiredState{Procs: map[string]nemesis.ProcessState{"n1": nemesis.Killed}}},
 			err:    "want EndsServer",
@@ -255,5 +256,16 @@ func TestDefaultFaultFitsOneNode(t *testing.T) {
 	e, err := catalog.All().Resolve(p)
 	if err != nil || len(e.Plan.Faults) != 1 || e.Plan.Faults[0].Name != "clients" {
 		t.Errorf("got %v, %v; want the fault clients", e.Plan.Faults, err)
+	}
+}
+
+func TestMisspelledParameterIsNamed(t *testing.T) {
+	k := nemesis.NewKind(restore(), func(_ context.Context, c nemesis.Choice) (nemesis.Action, error) {
+		clocks := map[string]cluster.Skew{"n1": {Offset: c.Duration("aeg")}}
+		return nemesis.Action{Desired: nemesis.DesiredState{Clocks: clocks}}, nil
+	})
+	run := runWith(t, "{target: sim/raft, time-limit: 3s, faults: ['restore 1s @1s']}", harness.Options{}, k)
+	if got := history.Windows(run.History)[0].StartErr; !strings.Contains(got, `"aeg"`) || !strings.Contains(got, "age=") {
+		t.Errorf("the error is %q, want the wrong name and the right one", got)
 	}
 }

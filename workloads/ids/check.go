@@ -24,6 +24,8 @@ type figures struct {
 	Attempted    int `json:"attempted"`
 	Acknowledged int `json:"acknowledged"`
 	Duplicated   int `json:"duplicated"`
+	// Found is for checker.Result.Totals, because only the first anomalies are described.
+	Found map[string]int `json:"found,omitempty"`
 }
 
 // Check judges the history.
@@ -66,5 +68,6 @@ func (ids) Check(ctx context.Context, h *history.History) (checker.Result, error
 	if d.Acknowledged == 0 {
 		return checker.Result{Verdict: checker.Unknown, Reason: "no identifier was generated"}, nil
 	}
+	d.Found = found.Counts
 	return found.Result(fmt.Sprintf("no violation found in %s", humanize.Count(d.Acknowledged, "identifier")), d)
 }
