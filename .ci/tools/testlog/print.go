@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -56,17 +57,25 @@ func printSummary(w io.Writer, tests []*test) {
 	fmt.Fprintf(w, "%d passed, %d failed, %d skipped\n", count["pass"], count["fail"]+count[""], count["skip"])
 }
 
+// notAsked is the reason of a skip that says only that a part did not ask for the test.
+const notAsked = "runs only with CAPSTAN_REQUIRE"
+
+// printSkipped prints the tests that never ran. If one part asked for a test, and
+// another one did not, it prints the reason from the first.
 func printSkipped(w io.Writer, tests []*test) {
-	done := map[string]bool{}
+	ran, reasons := map[string]bool{}, map[string]string{}
 	for _, t := range tests {
-		if t.result != "skip" {
-			done[t.String()] = true
+		known, seen := reasons[t.String()]
+		switch {
+		case t.result != "skip":
+			ran[t.String()] = true
+		case !seen || strings.Contains(known, notAsked):
+			reasons[t.String()] = skipReason(t)
 		}
 	}
-	for _, t := range tests {
-		if !done[t.String()] {
-			done[t.String()] = true
-			fmt.Fprintf(w, "skipped %s: %.140s\n", t, skipReason(t))
+	for _, name := range slices.Sorted(maps.Keys(reasons)) {
+		if !ran[name] {
+			fmt.Fprintf(w, "skipped %s: %.140s\n", name, reasons[name])
 		}
 	}
 }

@@ -75,3 +75,10 @@ func TestSkippedMeansSkippedEverywhere(t *testing.T) {
 	printSkipped(&out, append(first, parse(t, "00 pass A", "00 skip B")...))
 	wantText(t, &out, "skipped p B: needs an image\n")
 }
+
+func TestSkipOfThePartThatAskedCounts(t *testing.T) {
+	var out strings.Builder
+	unasked := parse(t, "00 output A "+notAsked, "00 skip A", "00 output B "+notAsked, "00 skip B")
+	printSkipped(&out, append(unasked, parse(t, "00 output A takes hours", "00 skip A")...))
+	wantText(t, &out, "skipped p A: takes hours\nskipped p B: "+notAsked+"\n")
+}
