@@ -72,10 +72,9 @@ func rhythmOf(f plan.Fault, limit time.Duration) nemesis.Rhythm {
 	return r
 }
 
-// InjectedFaults returns the faults that were really injected during a run, so
-// that a plan can repeat them at the same times on the same nodes.
-// InjectedFaults also returns the time limit that such a plan needs, because
-// the run may have continued after its own limit.
+// InjectedFaults returns the faults that a run injected, with their times and nodes,
+// and the time limit that a plan needs to repeat them. This limit is longer than the
+// run's own if the run was extended.
 func InjectedFaults(h *history.History, limit time.Duration) (all []history.Window, needed time.Duration) {
 	for _, w := range history.Windows(h) {
 		w.Begin = w.Begin.Round(time.Millisecond)

@@ -30,9 +30,9 @@ const (
 	ChangesMembers                      // as remove does
 	ChangesPrimary                      // as transfer does
 
-	// LeavesTraces keeps later runs from using the cluster, and has no influence on
-	// promises. Only faults whose effects are all among CutsClients to LosesUnsynced,
-	// and that have at least one, need to say so. For others, capstan assumes it.
+	// LeavesTraces keeps later runs from using the cluster. It ends no promise.
+	// capstan assumes it for a kind without effects, and for ShiftsClock and all
+	// effects after it. LosesUnsynced implies it if there are several nodes.
 	LeavesTraces
 )
 

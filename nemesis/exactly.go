@@ -24,6 +24,10 @@ func RecordedFault(kinds []Kind, w history.Window) string {
 		return w.Fault
 	}
 	switch {
+	case k.hits != "":
+		if len(w.Nodes) > 0 {
+			texts[k.hits] = strings.Join(w.Nodes, " ")
+		}
 	case k.hasParam("shape") && len(w.Cut) > 0:
 		links := make([]cluster.Link, len(w.Cut))
 		for i, l := range w.Cut {

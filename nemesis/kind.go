@@ -31,6 +31,8 @@ type Kind struct {
 	// numbered is the number of nodes if they are named n1, n2 and so on, and
 	// otherwise 0. See ForNumbered.
 	numbered int
+	// hits is the parameter that chooses the nodes, in a kind from NewKind.
+	hits string
 	// make builds the fault from parsed arguments.
 	make func(name string, v values) (Fault, error)
 	// If the arguments are faults, the function makeList replaces the function

@@ -16,10 +16,12 @@ import (
 // of this kind, capstan chooses the nodes and then calls resolve, which changes
 // nothing, and returns what the fault wants.
 //
-// capstan brings about the Action's Desired state, proves it and heals it. What is
-// no such state goes into the verbs Do, Check and Undo, which bring their own proof.
-// The Action's fields Fault and Nodes may stay empty. If its Desired state goes
-// beyond the kind's Needs or Effects, the fault is not injected.
+// Most faults only set the Action's Desired state, which capstan applies, proves and
+// heals. A fault that does something else sets the verbs Do, Check and Undo, and
+// each verb returns its own proof. The fields Fault and Nodes may stay empty.
+//
+// If the Desired state goes beyond the kind's Needs or Effects, the injection fails.
+// capstan cannot see what a verb does, so Effects must say that.
 //
 // The first parameter whose What is NODES chooses the nodes. If there is none, the
 // kind gets the first parameter "of", whose default is one random node.
@@ -31,9 +33,12 @@ func NewKind(k Kind, resolve func(context.Context, Choice) (Action, error)) Kind
 	if resolve == nil {
 		return k
 	}
-	nodes := k.Params[slices.IndexFunc(k.Params, Param.choosesNodes)].Name
+	if k.Disk != "" && k.Disk != "plain" || k.Effects&LosesUnsynced != 0 {
+		k.Needs |= Disks
+	}
+	k.hits = k.Params[slices.IndexFunc(k.Params, Param.choosesNodes)].Name
 	k.make = func(name string, v values) (Fault, error) {
-		return described{name: name, kind: k, spec: v.nodes(nodes), args: v, resolve: resolve}, nil
+		return described{name: name, kind: k, spec: v.nodes(k.hits), args: v, resolve: resolve}, nil
 	}
 	return k
 }
@@ -60,10 +65,11 @@ func (c Choice) argsWith(param string) values {
 	return c.args
 }
 
-// Duration returns the argument for a DURATION.
+// Duration returns the value of a parameter whose What is DURATION.
 func (c Choice) Duration(param string) time.Duration { return c.argsWith(param).duration(param) }
 
-// Number returns the argument for a NUMBER, a PROBABILITY, or a SIZE in bytes.
+// Number returns the value of a parameter whose What is NUMBER, PROBABILITY or SIZE.
+// A size is in bytes.
 func (c Choice) Number(param string) float64 {
 	if n, whole := c.argsWith(param)[param].(int64); whole {
 		return float64(n)
@@ -71,7 +77,7 @@ func (c Choice) Number(param string) float64 {
 	return c.args.number(param)
 }
 
-// Text returns the argument for a parameter with Words, or for any other text.
+// Text returns the value of a parameter that has Words, or whose value is free text.
 func (c Choice) Text(param string) string { return c.argsWith(param).text(param) }
 
 // described is a fault of a kind from NewKind.
@@ -133,5 +139,5 @@ func (f described) Resolve(ctx context.Context, c *cluster.Cluster, rng *rand.Ra
 	if err := wanted.check(c); err != nil {
 		return Action{}, fmt.Errorf("the action needs more than the field Needs of its kind says: %w", err)
 	}
-	return a, errors.Join(f.kind.checkNeeds(wanted), f.kind.Effects.check(a.Desired))
+	return a, errors.Join(f.kind.Needs.cover(wanted), f.kind.Effects.check(a.Desired))
 }

@@ -109,13 +109,9 @@ func (w DesiredState) powers() (p Powers) {
 	return p
 }
 
-// checkNeeds returns an error if a kind does not name a power for each part of a
-// cluster that its action changes. Targets without that part would offer such a kind.
-func (k Kind) checkNeeds(changed Powers) error {
-	named := k.Needs
-	if k.Disk != "" || k.Effects&LosesUnsynced != 0 {
-		named |= Disks
-	}
+// cover returns an error if an action changes a part of the cluster for which p has
+// no power. Otherwise targets without that part would offer the action's kind.
+func (p Powers) cover(changed Powers) error {
 	var errs []error
 	for _, part := range []struct {
 		is, by Powers
@@ -127,7 +123,7 @@ func (k Kind) checkNeeds(changed Powers) error {
 		{Disks, Disks | DiskErrors, "Disks or DiskErrors"},
 		{Limits, Limits, "Limits"},
 	} {
-		if changed&part.is != 0 && named&part.by == 0 {
+		if changed&part.is != 0 && p&part.by == 0 {
 			errs = append(errs, fmt.Errorf("the action needs more than its kind says; want %s in the field Needs", part.names))
 		}
 	}

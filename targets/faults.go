@@ -27,9 +27,9 @@ func DeadlyFaults() []string {
 // ClockFaults returns the kinds of faults that change the clocks of nodes.
 func ClockFaults() []string { return faultkinds.With(nemesis.ShiftsClock) }
 
-// WithKinds returns the topology as it is in a catalog with these kinds of faults.
-// Its field Faults gains each new kind that needs no more than those in it. In the
-// results of ClaimsOf, the field Except gains each new kind that has all effects of one in it.
+// WithKinds returns a copy of the topology that knows the new kinds of a catalog.
+// The copy offers a new kind if its listed faults already use all powers that the kind
+// needs. A new kind ends a claim if it has all effects of a fault in the claim's Except.
 func (t Topology) WithKinds(kinds []nemesis.Kind) Topology {
 	t.kinds = faultkinds.NewSet(kinds)
 	t.Faults = t.kinds.Offered(t.Faults)

@@ -43,7 +43,8 @@ type Topology struct {
 	// a request. Claims is nil if the documentation promises nothing.
 	Claims func(Spec) Claims
 	// Faults lists the names of the kinds of faults that the topology supports,
-	// e.g. partition, kill, pause, clock. New kinds need not be listed, see WithKinds.
+	// e.g. partition, kill, pause, clock. WithKinds adds the kinds that are newer
+	// than this list, if the topology has what they need.
 	Faults []string
 	// External is true if capstan does not run the system itself. For such a
 	// topology, the request must have an endpoint for each node.

@@ -241,7 +241,8 @@ func TestEarlyStopFollowsThePromise(t *testing.T) {
 	}
 }
 
-// TestRepetitionKeepsAFaultThatWasCutShort ends a run between the steps of a sequence.
+// TestRepetitionKeepsAFaultThatWasCutShort ends a run after the pause and before the kill.
+// A repetition of this run must still have the pause.
 func TestRepetitionKeepsAFaultThatWasCutShort(t *testing.T) {
 	run := runWith(t, "{target: sim/raft, time-limit: 3s, faults: ['pause + 30s kill 1s @1s']}", harness.Options{})
 	again, _ := harness.InjectedFaults(run.History, run.Plan.TimeLimit)
@@ -267,5 +268,16 @@ func TestMisspelledParameterIsNamed(t *testing.T) {
 	run := runWith(t, "{target: sim/raft, time-limit: 3s, faults: ['restore 1s @1s']}", harness.Options{}, k)
 	if got := history.Windows(run.History)[0].StartErr; !strings.Contains(got, `"aeg"`) || !strings.Contains(got, "age=") {
 		t.Errorf("the error is %q, want the wrong name and the right one", got)
+	}
+}
+
+// TestNewKindIsRepeatedOnItsNodes gives the parameters names that built-in kinds use otherwise.
+func TestNewKindIsRepeatedOnItsNodes(t *testing.T) {
+	params := []nemesis.Param{{Name: "victims", What: "NODES"}, {Name: "shape", Default: "star"}}
+	nothing := func(context.Context, nemesis.Choice) (nemesis.Action, error) { return nemesis.Action{}, nil }
+	kinds := []nemesis.Kind{nemesis.NewKind(nemesis.Kind{Name: "mine", Params: params}, nothing)}
+	ran := history.FaultDetail{Fault: "mine", Nodes: []string{"n2"}, Cut: [][2]string{{"n2", "n1"}}}
+	if got := nemesis.RecordedFault(kinds, history.Window{FaultDetail: ran}); got != "mine:n2" {
+		t.Errorf("the repetition is %q, want mine:n2", got)
 	}
 }

@@ -1,5 +1,5 @@
-// Package faultkinds draws the conclusions from what kinds of faults need and do:
-// who offers them, what must be prepared, and which promises they end.
+// Package faultkinds answers three questions from the Needs and Effects of a kind of
+// fault: which targets offer it, what must be prepared for it, and which promises it ends.
 package faultkinds
 
 import (

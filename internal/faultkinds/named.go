@@ -7,9 +7,11 @@ import (
 	"github.com/capstan-dev/capstan/nemesis"
 )
 
-// Named returns the kinds by whose names topologies and claims describe themselves.
-// A new kind does not belong here: programs and files that leave out one of these
-// names mean it, but they could not know a later one.
+// Named returns the kinds that topologies and claims list by name. If a list leaves one
+// of them out, that is on purpose.
+//
+// Do not add a new kind here. Existing lists could not have named it, so it is matched
+// by its needs and effects instead.
 func Named() []nemesis.Kind { return slices.Clone(named()) }
 
 // named never changes. It is built once, because the search for a stronger promise asks
@@ -56,12 +58,12 @@ func With(e nemesis.Effects) []string {
 	return Names(named(), func(k nemesis.Kind) bool { return effects(k)&e != 0 })
 }
 
-// Set is the kinds of a catalog. It knows what the names in a topology or a claim
-// stand for, also if the catalog lacks a Named kind. The zero Set knows only those.
+// Set looks up the kinds of a catalog by name. It also knows the Named kinds, even if
+// the catalog lacks them or the Set is zero.
 type Set struct {
 	known []nemesis.Kind
-	// unnamed are the kinds that count by their needs and effects. The kinds for
-	// Kubernetes are among them, because topologies and claims describe Docker.
+	// unnamed are matched by their needs and effects: the new kinds, and those that only
+	// Kubernetes has, because the lists of topologies and claims are written for Docker.
 	unnamed []nemesis.Kind
 }
 
@@ -104,15 +106,16 @@ func (s Set) Missing(offered []string, k nemesis.Kind) nemesis.Powers {
 	return Needs(k) &^ s.Powers(offered)
 }
 
-// Offered adds to the faults of a topology the kinds that need no further powers.
+// Offered takes the faults that a topology lists. It adds each unnamed kind for which
+// the topology has all powers.
 func (s Set) Offered(names []string) []string {
 	return append(slices.Clip(names), Names(s.unnamed, func(k nemesis.Kind) bool {
 		return !slices.Contains(names, k.Name) && s.Missing(names, k) == 0
 	})...)
 }
 
-// Alike adds to the exceptions of a claim those of the candidates that have all effects
-// of one exception, or that damage data.
+// Alike takes the faults that end a claim. It adds each unnamed candidate that has all
+// effects of one of them, or that damages data.
 func (s Set) Alike(names, candidates []string) []string {
 	return append(slices.Clip(names), Names(s.unnamed, func(k nemesis.Kind) bool {
 		if slices.Contains(names, k.Name) || !slices.Contains(candidates, k.Name) {

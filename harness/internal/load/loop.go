@@ -49,7 +49,10 @@ type Loop struct {
 	// Judge, if set, judges the history while it grows.
 	Judge *early.Judge
 
-	timeline  *Timeline
+	timeline *Timeline
+	// ownsTimeline is false if others record there, too.
+	ownsTimeline bool
+
 	workers   []worker
 	places    *workerNodes
 	all, free []int
@@ -94,7 +97,10 @@ func (l *Loop) connectTimeout(w *worker) time.Duration {
 
 // Start sets the clock of the history to zero. Call Start before all other
 // methods.
-func (l *Loop) Start() { l.startOn(NewTimeline(l.Runtime, l.Journal, l.Judge, l.Watch)) }
+func (l *Loop) Start() {
+	l.startOn(NewTimeline(l.Runtime, l.Journal, l.Judge, l.Watch))
+	l.ownsTimeline = true
+}
 
 func (l *Loop) startOn(t *Timeline) {
 	l.timeline = t
@@ -115,6 +121,9 @@ func (l *Loop) Now() time.Duration { return l.timeline.Now() }
 // waits for the calls in flight. When `ctx` ends, Drive also cancels these
 // calls. Drive returns an error if the journal could not be written.
 func (l *Loop) Drive(ctx, stop context.Context, src gen.Source) error {
+	if l.ownsTimeline { // the caller may have changed these fields since Start
+		l.timeline.journal, l.timeline.judge, l.timeline.watch = l.Journal, l.Judge, l.Watch
+	}
 	done := false
 	for {
 		l.collectCalls(src)
