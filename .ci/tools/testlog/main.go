@@ -2,7 +2,8 @@
 //
 //	go test -json ./... | testlog show    prints a line for each package, and the output of what failed
 //	testlog summary FILE...               prints the slowest tests, and the tests that failed
-//	testlog skipped FILE...               prints the tests that were skipped in all files, and why
+//	testlog skipped TEXT FILE...          prints the tests that were skipped in all files, and why;
+//	                                      it prefers a reason that does not contain TEXT
 //
 // The command show fails if no test has passed, so that a misspelled name of a test is noticed.
 package main
@@ -24,17 +25,15 @@ func run(args []string) error {
 	if len(args) == 1 && args[0] == "show" {
 		return show(os.Stdin, os.Stdout)
 	}
-	if len(args) == 0 || args[0] != "summary" && args[0] != "skipped" {
-		return errors.New("want the command show, summary or skipped")
-	}
-	tests, err := readFiles(args[1:])
-	if err != nil {
+	if len(args) > 1 && args[0] == "skipped" {
+		tests, err := readFiles(args[2:])
+		printSkipped(os.Stdout, tests, args[1])
 		return err
 	}
-	if args[0] == "skipped" {
-		printSkipped(os.Stdout, tests)
-		return nil
+	if len(args) > 0 && args[0] == "summary" {
+		tests, err := readFiles(args[1:])
+		printSummary(os.Stdout, tests)
+		return err
 	}
-	printSummary(os.Stdout, tests)
-	return nil
+	return errors.New("want the command show, summary or skipped")
 }

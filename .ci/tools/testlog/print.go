@@ -57,12 +57,9 @@ func printSummary(w io.Writer, tests []*test) {
 	fmt.Fprintf(w, "%d passed, %d failed, %d skipped\n", count["pass"], count["fail"]+count[""], count["skip"])
 }
 
-// notAsked is the reason of a skip that says only that a part did not ask for the test.
-const notAsked = "runs only with CAPSTAN_REQUIRE"
-
-// printSkipped prints the tests that never ran. If one part asked for a test, and
-// another one did not, it prints the reason from the first.
-func printSkipped(w io.Writer, tests []*test) {
+// printSkipped prints the tests that never ran, each with a reason. A reason that contains
+// notAsked is printed only if the test has no other.
+func printSkipped(w io.Writer, tests []*test, notAsked string) {
 	ran, reasons := map[string]bool{}, map[string]string{}
 	for _, t := range tests {
 		known, seen := reasons[t.String()]

@@ -72,13 +72,14 @@ FAIL p Hung
 func TestSkippedMeansSkippedEverywhere(t *testing.T) {
 	var out strings.Builder
 	first := parse(t, "00 skip A", "00 output B needs an image", "00 output B --- SKIP: B", "00 skip B")
-	printSkipped(&out, append(first, parse(t, "00 pass A", "00 skip B")...))
+	printSkipped(&out, append(first, parse(t, "00 pass A", "00 skip B")...), "not asked")
 	wantText(t, &out, "skipped p B: needs an image\n")
 }
 
 func TestSkipOfThePartThatAskedCounts(t *testing.T) {
 	var out strings.Builder
+	const notAsked = "not asked"
 	unasked := parse(t, "00 output A "+notAsked, "00 skip A", "00 output B "+notAsked, "00 skip B")
-	printSkipped(&out, append(unasked, parse(t, "00 output A takes hours", "00 skip A")...))
+	printSkipped(&out, append(unasked, parse(t, "00 output A takes hours", "00 skip A")...), notAsked)
 	wantText(t, &out, "skipped p A: takes hours\nskipped p B: "+notAsked+"\n")
 }
