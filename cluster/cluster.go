@@ -34,6 +34,9 @@ type Cluster struct {
 	Disks   Disks
 	Limits  Resources
 	Members *Members
+	// Maintenance has what operators run beside the clients, like a compaction, by name. A task
+	// returns when it is done, with a few words on what the server did.
+	Maintenance map[string]func(ctx context.Context, node string) (proof string, err error)
 	// Pods is only set if Kubernetes restarts the servers.
 	Pods Pods
 	// ClientPods is only set if capstan runs outside the Kubernetes cluster of the

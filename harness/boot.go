@@ -121,13 +121,14 @@ func (s Experiment) needsHostAgent(kind string) bool {
 func (r *running) bootError(err error) error {
 	var known *Error
 	var setting *settings.Error
+	var lacks *targets.LacksError
 	switch {
 	case r.Stop.Err() != nil:
 		r.log.Info("the start was interrupted", "error", err)
 		return withCause(Interrupted, errors.New("interrupted while the cluster was starting"))
 	case errors.As(err, &known):
 		return err
-	case errors.As(err, &setting):
+	case errors.As(err, &setting), errors.As(err, &lacks):
 		return withCause(BadPlan, err)
 	case errors.Is(err, output.ErrForeign):
 		return withCause(BadData, err)

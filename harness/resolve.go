@@ -313,6 +313,12 @@ func fillTopology(p plan.Plan, t targets.Topology) (plan.Plan, error) {
 			errs = append(errs, p.LocateError("level."+l.Name, fmt.Errorf("level %s of %s cannot be %q%s; it can be: %s",
 				l.Name, p.Target, v, suggest.Hint(v, l.Values), strings.Join(l.Values, ", "))))
 		}
+		for _, part := range targets.SplitParts(v) {
+			if len(l.Parts) > 0 && !slices.Contains(l.Parts, part) {
+				errs = append(errs, p.LocateError("level."+l.Name, fmt.Errorf("level %s of %s has no %q%s; want some of these, joined by +: %s",
+					l.Name, p.Target, part, suggest.Hint(part, l.Parts), strings.Join(l.Parts, ", "))))
+			}
+		}
 		p.Level[l.Name] = v
 	}
 	for name := range given {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"strings"
 
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/internal/clientpod"
@@ -54,6 +55,11 @@ type Topology struct {
 	// DefaultFaults are the faults of a plan that names none. They take turns, and each
 	// lasts long enough for a failover. If there are none, the default is a random partition.
 	DefaultFaults []string
+	// Maintenance lists the tasks that the fault maintain can run, see cluster.Cluster.Maintenance.
+	Maintenance []string
+	// Thresholds has small values for settings like the distance between snapshots, by name. With
+	// them, a run of seconds sees what otherwise takes hours. None of them ends a promise.
+	Thresholds map[string][]string
 	// External is true if capstan does not run the system itself. For such a
 	// topology, the request must have an endpoint for each node.
 	External bool
@@ -117,6 +123,15 @@ type Level struct {
 	Values []string
 	// Default is the default value if Values is empty.
 	Default string
+	// Parts, if set, makes the value a set: none or some of these words, joined by "+". Values is empty then.
+	Parts []string
+	// OfClients is true if only the clients and their data depend on the level, see Tunable.
+	OfClients bool
+}
+
+// SplitParts returns the words in the value of a level that has Parts.
+func SplitParts(value string) []string {
+	return strings.FieldsFunc(value, func(r rune) bool { return r == '+' || r == ' ' })
 }
 
 // If a level has the value Unchanged, capstan does not change the setting of
@@ -219,6 +234,13 @@ type Reusable interface {
 	// Ready then creates a new place for the data of this run, so that the run
 	// finds no data of earlier runs.
 	Fresh() System
+}
+
+// Tunable is implemented by reusable systems whose next run may have other values for the levels of clients.
+type Tunable interface {
+	Reusable
+	// FreshAt is like Fresh, for a run at these levels. Only those with OfClients differ from the earlier run.
+	FreshAt(levels map[string]string) System
 }
 
 // Endpoints is implemented by systems that users can reach with their own
