@@ -183,7 +183,7 @@ func (r *running) takeDown() error {
 	if r.Topology.External { // only the data of the run is removed
 		return withCause(Environment, sys.Close(ctx))
 	}
-	if r.reusable && r.Reuse.hasCluster() {
+	if r.reusable && r.Reuse.HasCluster() {
 		return nil
 	}
 	r.Reuse.forgetCluster()

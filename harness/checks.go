@@ -97,13 +97,13 @@ func (r *running) needsFinalReads() bool {
 }
 
 // earlyJudge returns a judge that checks the history while it grows. earlyJudge
-// returns nil for a simulated run that does not end at a violation, because
-// such a run takes very little time anyway.
+// returns nil for a run that does not end at a violation, if it is simulated
+// or only its verdict counts.
 //
 // The checks depend on the promises. If a fault ends one, the judge changes its checks,
 // so that it stops only for what the final checks find, too.
 func (r *running) earlyJudge(virtual bool) *early.Judge {
-	if virtual && !r.StopAtFirst && r.StopAt == nil {
+	if (virtual || r.VerdictOnly) && !r.StopAtFirst && r.StopAt == nil {
 		return nil
 	}
 	models := []string{""}

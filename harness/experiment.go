@@ -51,6 +51,8 @@ type Options struct {
 	// Reuse, if set, lets the run use the cluster of the run before it. Afterwards, Reuse keeps the
 	// cluster of this run.
 	Reuse *Reuse
+	// Haste shortens the waits of the run. Its plan stays as it is.
+	Haste Haste
 	// Guard, if set, is called before a run creates data in a system that
 	// somebody else runs. If this process is killed, Guard must remove the data.
 	// The run calls the function `release` after it has removed the data itself.
@@ -62,6 +64,15 @@ type Options struct {
 	Command string
 	// Progress, if set, receives messages and events during the run.
 	Progress Progress
+}
+
+// Haste is for callers that would rather make another run than wait. It can cost a verdict, but never changes one.
+type Haste struct {
+	// Boot and Check, if not 0, replace the plan's limits for the start of the cluster and for each check.
+	Boot, Check time.Duration
+	// Recovery and Convergence give up after seconds on a system that stays silent, or whose replicas differ.
+	// To prove that these are defects takes minutes.
+	Recovery, Convergence bool
 }
 
 // Cause tells what kind of problem made a run fail.
@@ -210,7 +221,8 @@ func makeFolder(dir string, private bool) error {
 // After the first operation, recordRun keeps the history even if something fails.
 func (r *running) recordRun() (err error) {
 	began := time.Now()
-	booting, cancel := context.WithTimeoutCause(r.Stop, r.Plan.BootTimeout, fmt.Errorf("the boot-timeout of %v is over", r.Plan.BootTimeout))
+	limit := cmp.Or(r.Haste.Boot, r.Plan.BootTimeout)
+	booting, cancel := context.WithTimeoutCause(r.Stop, limit, fmt.Errorf("the boot-timeout of %v is over", limit))
 	defer cancel()
 	defer func() { err = errors.Join(err, r.takeDown()) }()
 	if err := r.boot(booting); err != nil {
@@ -258,7 +270,8 @@ func (r *running) recordHistory(journal history.Recorder, info *plan.Info) recor
 		FinalReads: r.needsFinalReads(),
 		OnBegin:    func(n *nemesis.Nemesis) { r.nemesis = n },
 		Boot:       info.Boot,
-		Removed:    !r.KeepCluster && !r.Topology.External && r.Reuse == nil && borrowed(r.system) == "",
+		NoRecovery: r.Haste.Recovery, NoConvergence: r.Haste.Convergence,
+		Removed: !r.KeepCluster && !r.Topology.External && r.Reuse == nil && borrowed(r.system) == "",
 	}
 	if r.StopAtFirst && c.Judge == nil {
 		r.phase("only the final reads show the violations of workload %s, so the run goes on to its end", r.Workload.Name())
@@ -310,7 +323,7 @@ func measureMemory(ctx context.Context, c *cluster.Cluster) map[string]int64 {
 // report could not be written, the result still counts.
 func (r *running) judgeRun() (reports.Run, error) {
 	r.phase("checking")
-	run, err := r.catalog.Judge(r.ctx, string(r.dir), Limits{Step: r.step, VerdictOnly: r.VerdictOnly})
+	run, err := r.catalog.Judge(r.ctx, string(r.dir), Limits{Step: r.step, VerdictOnly: r.VerdictOnly, Timeout: r.Haste.Check})
 	if err != nil {
 		run.History = nil
 		return run, withCause(BadData, err)

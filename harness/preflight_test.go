@@ -75,7 +75,7 @@ func TestFaultsDoNotWaitForTheirProgram(t *testing.T) {
 func TestClusterThatCannotBeReused(t *testing.T) {
 	var u Reuse
 	u.keepCluster(t.Context(), Experiment{}, probed{})
-	if u.hasCluster() {
+	if u.HasCluster() {
 		t.Error("the cluster was kept")
 	}
 }

@@ -123,7 +123,7 @@ func (c Catalog) Resolve(p plan.Plan) (Experiment, error) {
 			p.Endpoint = p.Endpoint.AlsoMask(t.Secrets()...)
 		}
 		s.Topology = s.Topology.WithKinds(c.Faults)
-		c.Faults = nemesis.ForNodes(c.Faults, s.Topology.Names)
+		c.Faults = faultkinds.ForTasks(nemesis.ForNodes(c.Faults, s.Topology.Names), s.Topology.Maintenance)
 		p.Target = strings.TrimSuffix(s.Target.Name()+"/"+s.Topology.Name, "/")
 		p = reopenLevels(p, s.Topology)
 		given := p.Level

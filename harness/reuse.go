@@ -2,7 +2,9 @@ package harness
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -14,6 +16,10 @@ import (
 // Reuse keeps the cluster of a run, so that the next run does not have to start
 // a new cluster. The runs must not overlap. Close removes the last cluster.
 type Reuse struct {
+	// AnyPrimary lets a run use a cluster in which other nodes have become primary. Plans that
+	// name nodes then mean something else than in a new cluster.
+	AnyPrimary bool
+
 	kept keptCluster
 }
 
@@ -42,10 +48,31 @@ func (s Experiment) leavesTraces(injected []string) bool {
 }
 
 // describeRequest describes the cluster that an experiment needs, as a text that can be compared.
-func describeRequest(s Experiment) string {
+func describeRequest(s Experiment, isTunable bool) string {
 	spec := s.Spec("", nil)
 	spec.Seed, spec.Clients, spec.Workload = 0, 0, "" // reusable systems do not depend on these fields
+	if isTunable {
+		spec.Levels, spec.Config.Open, spec.Settings = maps.Clone(spec.Levels), maps.Clone(spec.Config.Open), nil // Settings follows from the rest
+		for _, l := range s.Topology.Levels {
+			if l.OfClients {
+				delete(spec.Levels, l.Name)
+				delete(spec.Config.Open, l.Name)
+			}
+		}
+	}
 	return fmt.Sprintf("%s %+v", s.Target.Name(), spec)
+}
+
+// freshSystem returns the system for an experiment that can use the kept cluster, and else nil.
+func (k keptCluster) freshSystem(s Experiment) targets.System {
+	tunable, isTunable := k.system.(targets.Tunable)
+	switch {
+	case k.request != describeRequest(s, isTunable) || k.runs >= maxRuns:
+		return nil
+	case isTunable:
+		return tunable.FreshAt(s.Plan.Level)
+	}
+	return k.system.Fresh()
 }
 
 // takeCluster returns the cluster of an earlier run if this experiment can use
@@ -53,14 +80,17 @@ func describeRequest(s Experiment) string {
 // must be ready, and its primaries must be the same nodes as in the beginning.
 // Otherwise takeCluster removes the cluster.
 func (u *Reuse) takeCluster(ctx context.Context, s Experiment) (targets.System, error) {
-	if !u.hasCluster() {
+	if !u.HasCluster() {
 		return nil, nil
 	}
-	if u.kept.request == describeRequest(s) && u.kept.runs < maxRuns {
-		next := u.kept.system.Fresh()
+	if next := u.kept.freshSystem(s); next != nil {
 		limit, cancel := context.WithTimeout(ctx, reuseTimeout)
 		defer cancel()
-		if next.Ready(limit) == nil && slices.Equal(primariesOf(limit, next.Cluster()), u.kept.primaries) {
+		err := next.Ready(limit)
+		if lacks := new(*targets.LacksError); errors.As(err, lacks) {
+			return nil, err
+		}
+		if err == nil && (u.AnyPrimary || slices.Equal(primariesOf(limit, next.Cluster()), u.kept.primaries)) {
 			u.kept.runs++
 			return next, nil
 		}
@@ -72,21 +102,22 @@ func (u *Reuse) takeCluster(ctx context.Context, s Experiment) (targets.System, 
 // the clients would not know the place that Fresh chooses for the data.
 func (u *Reuse) keepCluster(ctx context.Context, s Experiment, sys targets.System) {
 	if system, ok := sys.(targets.Reusable); ok && u != nil && !s.Topology.External && sys.Cluster().ClientPods == nil {
-		u.kept = keptCluster{system, describeRequest(s), primariesOf(ctx, sys.Cluster()), 1, 0}
+		_, isTunable := sys.(targets.Tunable)
+		u.kept = keptCluster{system, describeRequest(s, isTunable), primariesOf(ctx, sys.Cluster()), 1, 0}
 	}
 }
 
 // longestBoot returns how long the cluster needed to start. A run that found it ready has waited less.
 func (u *Reuse) longestBoot(waited time.Duration) time.Duration {
-	if !u.hasCluster() {
+	if !u.HasCluster() {
 		return waited
 	}
 	u.kept.boot = max(u.kept.boot, waited)
 	return u.kept.boot
 }
 
-// hasCluster returns true if there is a cluster for the next run.
-func (u *Reuse) hasCluster() bool { return u != nil && u.kept.system != nil }
+// HasCluster returns true if there is a cluster for the next run.
+func (u *Reuse) HasCluster() bool { return u != nil && u.kept.system != nil }
 
 // forgetCluster keeps later runs from using the cluster. The caller must remove
 // the cluster.
@@ -98,7 +129,7 @@ func (u *Reuse) forgetCluster() {
 
 // Close removes the cluster that is left.
 func (u *Reuse) Close(ctx context.Context) error {
-	if !u.hasCluster() {
+	if !u.HasCluster() {
 		return nil
 	}
 	sys := u.kept.system

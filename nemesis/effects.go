@@ -32,8 +32,10 @@ const (
 
 	// LeavesTraces keeps later runs from using the cluster. It ends no promise.
 	// capstan assumes it for a kind without effects, and for ShiftsClock and all
-	// effects after it. LosesUnsynced implies it if there are several nodes.
+	// effects from there to here. LosesUnsynced implies it if there are several nodes.
 	LeavesTraces
+
+	Maintains // as maintain does; ends no promise, and leaves no traces
 )
 
 // check returns an error if a state has an effect that is not in e. Such a fault would

@@ -31,6 +31,7 @@ const (
 	Members                        // remove nodes from the system, and add them
 	Handover                       // hand the primary's role to another node
 	Images                         // restart servers from another image
+	Maintenance                    // run the tasks of an operator, like a compaction
 )
 
 // power describes one of the Powers. The field `why` is its key in Cluster.Why.
@@ -68,6 +69,7 @@ func powers() []power {
 		{Images, "servers that can change their image", "Members", func(c *cluster.Cluster) bool {
 			return c.Members != nil && c.Members.Upgrade != nil
 		}},
+		{Maintenance, "tasks of maintenance", "Maintenance", func(c *cluster.Cluster) bool { return len(c.Maintenance) > 0 }},
 	}
 }
 

@@ -156,7 +156,7 @@ const (
 
 func claimLevel() Level {
 	return Level{
-		Name: LevelClaim, Doc: "what you promise for your system; documented: what its documentation promises for every setup",
+		Name: LevelClaim, Fixed: true, Doc: "what you promise for your system; documented: what its documentation promises for every setup",
 		Values: slices.Concat([]string{documented}, OperationModels(),
 			[]string{"strict-serializable", "serializable", "snapshot-isolation", "repeatable-read", "read-committed"}),
 	}

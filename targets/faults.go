@@ -33,5 +33,10 @@ func ClockFaults() []string { return faultkinds.With(nemesis.ShiftsClock) }
 func (t Topology) WithKinds(kinds []nemesis.Kind) Topology {
 	t.kinds = faultkinds.NewSet(kinds)
 	t.Faults = t.kinds.Offered(t.Faults)
+	for _, k := range kinds {
+		if len(t.Maintenance) > 0 && t.kinds.Missing(t.Faults, k) == nemesis.Maintenance {
+			t.Faults = t.kinds.Offered(append(t.Faults, k.Name))
+		}
+	}
 	return t
 }

@@ -127,6 +127,8 @@ type Level struct {
 	Parts []string
 	// OfClients is true if only the clients and their data depend on the level, see Tunable.
 	OfClients bool
+	// Fixed is true if a hunt leaves the level alone, because another value is another system, or another question.
+	Fixed bool
 }
 
 // SplitParts returns the words in the value of a level that has Parts.

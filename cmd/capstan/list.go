@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -159,9 +160,14 @@ func listTargets(w io.Writer, all []targets.Target) {
 	eachTopology(all, func(t targets.Target, top targets.Topology) {
 		fmt.Fprintf(w, "\n%s: %s\n", topologyName(t, top), top.Doc)
 		fmt.Fprintf(w, "  faults: %s\n", strings.Join(top.Faults, ", "))
+		if len(top.Maintenance) > 0 {
+			fmt.Fprintf(w, "  tasks of the fault maintain: %s\n", strings.Join(top.Maintenance, ", "))
+		}
 		for _, l := range top.Levels {
 			values := strings.Join(l.Values, "|")
-			if values == "" {
+			if len(l.Parts) > 0 {
+				values = "WORD+WORD+..., of: " + strings.Join(l.Parts, ", ")
+			} else if values == "" {
 				values = fmt.Sprintf("(default %q)", l.Default)
 			}
 			fmt.Fprintf(w, "  --level %s=%s\n      %s\n", l.Name, values, l.Doc)
@@ -169,6 +175,9 @@ func listTargets(w io.Writer, all []targets.Target) {
 		if top.Settings != nil {
 			scheme := top.Settings(targets.Spec{Topology: top.Name, Nodes: top.Nodes})
 			fmt.Fprintf(w, "  --config FILE, --set NAME=VALUE\n      settings of the servers, as in %s\n", scheme.File)
+		}
+		if len(top.Thresholds) > 0 {
+			fmt.Fprintf(w, "      a hunt draws small values for: %s\n", strings.Join(slices.Sorted(maps.Keys(top.Thresholds)), ", "))
 		}
 		listClaims(w, top)
 	})

@@ -6,12 +6,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
+	"github.com/capstan-dev/capstan/harness/hunt"
 	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/plan"
@@ -27,7 +29,8 @@ func (a *app) reportCommand() *cobra.Command {
 		Short: "Write the reports of finished runs again, and an overview of them",
 		Long: `Writes the report of a finished run again. For several runs, or for a folder that contains
 runs, capstan also writes an overview: one page with a cell for each system, level and fault.
-Runs that differ only in their seeds share a cell.`,
+Runs that differ only in their seeds share a cell. For the folders of hunts, the page has
+each finding once, and all that was tried.`,
 		Example: `  capstan report runs/20261122T140311.000-sim-async-register
   capstan report runs
   capstan report runs/today --baseline runs/yesterday`,
@@ -35,8 +38,9 @@ Runs that differ only in their seeds share a cell.`,
 			if len(args) == 0 {
 				return usage("report needs at least one run directory")
 			}
+			hunts := findHunts(args)
 			runs, err := findRuns(args)
-			if err != nil {
+			if err != nil && hunts == nil { // a hunt without findings has no runs
 				return withCode(exitData, err)
 			}
 			for _, run := range runs {
@@ -63,6 +67,9 @@ Runs that differ only in their seeds share a cell.`,
 			if err := a.readBaseline(&v); err != nil {
 				return err
 			}
+			if hunts != nil {
+				return a.reportHunts(hunts, runs, v)
+			}
 			return a.reportAll(runs, v)
 		},
 	}
@@ -78,6 +85,7 @@ type overviewFlags struct {
 	json                bool           // print matrix.json instead of the table
 	strict              bool           // any violation is a failure, as in a single run
 	before              []overview.Run // the runs of the baseline
+	tables              []overview.Table
 }
 
 func (v *overviewFlags) register(cmd *cobra.Command) {
@@ -113,6 +121,39 @@ func findRuns(dirs []string) ([]string, error) {
 		}
 	}
 	return all, nil
+}
+
+// findHunts returns the hunts in folders, or nil if there are runs outside of hunts.
+func findHunts(dirs []string) (all []string) {
+	for _, dir := range dirs {
+		hunts := hunt.Folders(dir)
+		runs, _ := overview.FindRuns(dir) // findRuns reports the error
+		isOutside := func(run string) bool {
+			return !slices.ContainsFunc(hunts, func(h string) bool { return filepath.Clean(h) == filepath.Dir(run) })
+		}
+		if len(hunts) == 0 || slices.ContainsFunc(runs, isOutside) {
+			return nil
+		}
+		for _, h := range hunts {
+			all = append(all, filepath.Clean(h))
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all)))
+}
+
+// reportHunts writes the reports of the findings again, and one page for all hunts.
+func (a *app) reportHunts(hunts, findings []string, v overviewFlags) error {
+	for _, dir := range findings {
+		if _, err := a.renderRun(dir); err != nil {
+			fmt.Fprintf(a.err, "warning: %v\n", err)
+		}
+	}
+	runs, tables, err := hunt.Join(hunts)
+	if err != nil {
+		return withRunCode(err)
+	}
+	v.tables = tables
+	return a.printOverview(runs, v)
 }
 
 // renderRun renders a run directory. If the directory has no results that can

@@ -92,15 +92,20 @@ system.`,
 // the plan describes a matrix.
 func (f *planFlags) resolveSingle(cmd *cobra.Command, args []string) (harness.Experiment, error) {
 	s, err := f.resolvedPlan(cmd, args)
-	switch {
-	case err != nil:
+	if err != nil {
 		return s, err
-	case len(s.Plan.Vary) > 0:
-		return s, usage("the plan varies %s: it is for `capstan matrix`", s.Plan.Vary[0].Field)
-	case len(s.Plan.Include) > 0:
-		return s, usage("the plan has several runs: it is for `capstan matrix`")
 	}
-	return s, nil
+	return s, refuseMatrix(s.Plan)
+}
+
+func refuseMatrix(p plan.Plan) error {
+	switch {
+	case len(p.Vary) > 0:
+		return usage("the plan varies %s: it is for `capstan matrix`", p.Vary[0].Field)
+	case len(p.Include) > 0:
+		return usage("the plan has several runs: it is for `capstan matrix`")
+	}
+	return nil
 }
 
 // run performs an experiment, prints the result, and returns an error with the

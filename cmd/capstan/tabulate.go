@@ -49,7 +49,7 @@ func (a *app) writeOverview(done []madeRun, v overviewFlags) error {
 // the pipe, as in `capstan matrix | head`.
 func (a *app) printOverview(runs []overview.Run, v overviewFlags) error {
 	o := overview.New(v.dir, runs)
-	o.Strict = v.strict
+	o.Strict, o.Tables = v.strict, v.tables
 	if v.baseline != "" {
 		o.CompareWith(v.baseline, v.before)
 	}

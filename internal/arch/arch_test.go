@@ -60,6 +60,7 @@ var layers = [][]string{
 	{"harness/internal/record", "harness/internal/remote"},
 	{"harness", "cmd/internal/etcdreport"},
 	{"harness/shrink", "internal/storedplan"}, // they repeat and compare runs
+	{"harness/hunt/internal"},
 	{"harness/hunt"},
 	{"harness/catalog/parts"},
 	{"harness/catalog"},

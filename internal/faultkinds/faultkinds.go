@@ -67,11 +67,23 @@ func Includes(k, other nemesis.Kind) bool {
 // way that no check finds, so that no other run may use the cluster.
 func LeavesTraces(k nemesis.Kind, nodes int) bool {
 	harmless := nemesis.CutsClients | nemesis.CutsPeers | nemesis.DisturbsTraffic |
-		nemesis.StopsServer | nemesis.EndsServer | nemesis.StallsServer
+		nemesis.StopsServer | nemesis.EndsServer | nemesis.StallsServer | nemesis.Maintains
 	if nodes == 1 { // no other node has the data that this node loses
 		harmless |= nemesis.LosesUnsynced
 	}
 	return k.Effects == 0 || k.Effects&^harmless != 0
+}
+
+// ForTasks returns the kinds for a system with these tasks of maintenance. They refuse other tasks.
+func ForTasks(kinds []nemesis.Kind, tasks []string) []nemesis.Kind {
+	kinds = slices.Clone(kinds)
+	for i, k := range kinds {
+		if at := slices.IndexFunc(k.Params, func(p nemesis.Param) bool { return p.What == "TASK" }); at >= 0 {
+			kinds[i].Params = slices.Clone(k.Params)
+			kinds[i].Params[at].Words = tasks
+		}
+	}
+	return kinds
 }
 
 // LongEnoughFor returns how long a fault must last if the system gives up a node after some

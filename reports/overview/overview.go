@@ -25,10 +25,19 @@ type Overview struct {
 	// Strict makes every unexpected violation a failure in junit.xml, even if
 	// the violation breaks no promise.
 	Strict bool
+	// Tables end the page.
+	Tables []Table
 
 	// inPlan contains the settings in which the cells of one target and one
 	// plan differ.
 	inPlan differences
+}
+
+// Table is a section of plain texts.
+type Table struct {
+	Title, Note string
+	Columns     []string
+	Rows        [][]string
 }
 
 // New returns an overview of runs for the folder dir. The directories of the

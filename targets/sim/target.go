@@ -103,7 +103,7 @@ func (t topology) faults() []string {
 }
 
 func bugLevel(topology string) targets.Level {
-	l := targets.Level{Name: "bug", Doc: "a planted bug, for tests of checkers", Values: []string{noBug}}
+	l := targets.Level{Name: "bug", Doc: "a planted bug, for tests of checkers", Values: []string{noBug}, Fixed: true}
 	for _, b := range PlantedBugs() {
 		if b.Topology == topology {
 			l.Values = append(l.Values, b.Name)

@@ -89,6 +89,7 @@ func Faults() []nemesis.Kind {
 		nemesis.Replace(),
 		nemesis.Transfer(),
 		nemesis.Upgrade(),
+		nemesis.Maintain(),
 		nemesis.Mix(),
 	}
 }

@@ -19,6 +19,8 @@ const (
 	longSilence = 3 * time.Second
 	// On a busy machine, capstan waits up to this many times as long as on an idle one.
 	maxPatience = 3
+	// hastyWait is how long a run in haste waits, besides the time for a restart and a failover.
+	hastyWait = 2 * time.Second
 	// askFor limits one round of calls to a silent system.
 	askFor = 500 * time.Millisecond
 )
@@ -132,7 +134,7 @@ func (r *run) awaitAnswers(matters func(health.Silence) bool) (recovered bool) {
 	}
 	// These pauses keep the history small, and its silences exact to a twentieth.
 	pause := func(waited time.Duration) time.Duration { return max(waited/20, min(waited, 200*time.Millisecond)) }
-	recovered = r.repeat("not all calls are answered yet", calm, pause, func() {
+	recovered = r.repeat("not all calls are answered yet", calm, pause, func() bool { return r.NoRecovery }, func() {
 		roundBegan = r.timeline.Now()
 		until := r.timeline.Invoked.Load() + 2*int64(r.Plan.Concurrency)
 		r.out.noteClients(r.clients.RunLoad(r.ctx, r.interrupt, askFor, func() bool { return r.timeline.Invoked.Load() < until }))
@@ -159,18 +161,18 @@ func (r *run) awaitReads(limit time.Duration) {
 		return
 	}
 	compare := r.Health().Health.Repair == ""
-	round := limit
+	round, hasty := limit, false
 	ill := func() (health.Span, bool) {
-		round = limit
+		round, hasty = limit, r.NoConvergence
 		if period, silent := r.longestSilence(func(s health.Silence) bool { return isStalled(s) && !s.Updates }); silent {
-			round = shortFinal // it cannot get to its end
+			round, hasty = shortFinal, r.NoRecovery // it cannot get to its end
 			return period, true
 		}
 		d, differ := r.health.Divergence(r.out.Load)
 		return d.Still, differ && compare
 	}
 	pause := func(waited time.Duration) time.Duration { return min(waited/2+askFor, 10*time.Second) }
-	r.repeat("the final reads differ or are not answered", ill, pause, func() {
+	r.repeat("the final reads differ or are not answered", ill, pause, func() bool { return hasty }, func() {
 		r.out.noteClients(r.clients.RunFinal(r.interrupt, round, func() {}))
 	})
 	r.out.Compared = compare && r.mayWait()
@@ -178,7 +180,9 @@ func (r *run) awaitReads(limit time.Duration) {
 
 // repeat calls ask while the system is ill, which has lasted for a period. repeat gives up when
 // this period proves enough, or cannot prove anything. It returns true if the system is well.
-func (r *run) repeat(why string, ill func() (health.Span, bool), pause func(waited time.Duration) time.Duration, ask func()) (well bool) {
+func (r *run) repeat(
+	why string, ill func() (health.Span, bool), pause func(waited time.Duration) time.Duration, isHasty func() bool, ask func(),
+) (well bool) {
 	began := r.timeline.Now()
 	for round := 0; r.mayWait(); round++ {
 		period, isIll := ill()
@@ -191,7 +195,7 @@ func (r *run) repeat(why string, ill func() (health.Span, bool), pause func(wait
 		proven := period.Worth(info) >= patience*21/20
 		lost := period.Length() - period.Worth(info)
 		hopeless := waited >= maxPatience*patience || lost >= (maxPatience-1)*patience
-		if proven || hopeless || r.timeline.Faults.Load() > 0 {
+		if proven || hopeless || isHasty() && waited >= hastyWait+info.Health.Boot+info.Health.Failover || r.timeline.Faults.Load() > 0 {
 			break
 		}
 		if round == 1 {

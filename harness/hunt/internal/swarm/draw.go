@@ -1,0 +1,265 @@
+package swarm
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/capstan-dev/capstan/harness"
+	"github.com/capstan-dev/capstan/internal/faultkinds"
+	"github.com/capstan-dev/capstan/internal/guarantee"
+	"github.com/capstan-dev/capstan/nemesis"
+	"github.com/capstan-dev/capstan/plan"
+	"github.com/capstan-dev/capstan/targets"
+	"github.com/capstan-dev/capstan/workloads"
+)
+
+var errNothingLeft = errors.New("no topology or workload is left that has not failed to start")
+
+// drawing is one run while it is drawn.
+type drawing struct {
+	*Swarm
+	rng      *rand.Rand
+	visit    *visit
+	picks    []pick
+	plan     plan.Plan
+	workload workloads.Workload
+	// levels has the values of all levels, the plan only those that differ from the usual ones.
+	levels map[string]string
+}
+
+// draw begins a visit if there is none.
+func (d *drawing) draw(seed uint64) (Run, error) {
+	isFirst := d.visit == nil
+	if isFirst && !d.beginVisit() {
+		return Run{}, errNothingLeft
+	}
+	v := d.visit
+	d.plan, d.picks = v.cluster, slices.Clone(v.picks)
+	d.plan.Seed = seed
+	if !d.drawWorkload() {
+		return Run{}, errNothingLeft
+	}
+	if isFirst {
+		d.drawServers()
+	}
+	d.drawClientLevels()
+	d.drawLoad()
+	script := d.drawFaults()
+	d.fitTimes(script)
+	s, err := d.resolve(d.plan)
+	if err != nil {
+		return Run{}, err
+	}
+	return Run{
+		Experiment: s, Threat: string(script.threat), Edge: v.edge != nil, MayBreak: d.mayBreak(s), Boot: d.bootLimit(v.topology),
+		visit: v, picks: d.picks,
+	}, nil
+}
+
+// mayBreak returns true if the manual asks for an operator after the faults of a run, or no manual would promise otherwise.
+func (d *drawing) mayBreak(s harness.Experiment) bool {
+	for _, f := range s.Plan.Faults {
+		for _, name := range faultkinds.InText(f.Name) {
+			k, _ := faultkinds.Find(d.catalog.Faults, name)
+			if k.Effects&(nemesis.DamagesData|nemesis.FailsDisk|nemesis.RefusesWrites|nemesis.ShiftsClock) != 0 {
+				return true
+			}
+		}
+	}
+	return len(s.Plan.Faults) > 0 && s.Topology.RecoveryOf(s.Spec("", nil)).Operator != ""
+}
+
+// beginVisit draws the aim, the topology and the number of nodes.
+func (d *drawing) beginVisit() bool {
+	a, found := d.chooseAim()
+	if !found {
+		return false
+	}
+	v := &visit{aim: a, cluster: d.base}
+	d.visit = v
+	if a.name == edges().name {
+		v.edge = d.chooseEdge()
+		v.topology, v.cluster.Nodes = v.edge.topology, v.edge.topology.first.Plan.Nodes
+		d.note(ofTopology, v.topology.target)
+		d.note(ofNodes, strconv.Itoa(v.cluster.Nodes))
+	} else {
+		v.topology = d.chooseTopology(a)
+		v.cluster.Nodes = d.chooseNodes(a)
+	}
+	v.cluster.Target, v.picks = v.topology.target, d.picks
+	return true
+}
+
+func (d *drawing) chooseTopology(a aim) *topology {
+	var options []option
+	for _, t := range d.topologies {
+		if !d.suits(t, a) {
+			continue
+		}
+		weight := 1.0
+		if nodes := float64(max(1, slices.Min(d.countsFor(t, a)))); a.prefersSpeed {
+			weight = 1 / (nodes * nodes * nodes)
+		}
+		options = append(options, option{t.target, weight * d.strengthOf(t, a)})
+	}
+	name := d.choose(a.name, ofTopology, options)
+	return d.topologies[slices.IndexFunc(d.topologies, func(t *topology) bool { return t.target == name })]
+}
+
+func (d *drawing) chooseNodes(a aim) int {
+	t := d.visit.topology
+	counts := d.countsFor(t, a)
+	if counts[0] == 0 { // somebody else decides
+		return 0
+	}
+	var options []option
+	for _, n := range counts {
+		weight := 0.15
+		switch {
+		case a.prefersSpeed && n == slices.Min(counts):
+			weight = 2
+		case n == t.first.Plan.Nodes:
+			weight = 1
+		case n == 1: // no other node makes up for what it does wrong
+			weight = 0.7
+		}
+		options = append(options, option{strconv.Itoa(n), weight})
+	}
+	n, err := strconv.Atoi(d.choose(a.name+" "+t.target, ofNodes, options))
+	if err != nil {
+		return counts[0]
+	}
+	return n
+}
+
+func (d *drawing) drawWorkload() bool {
+	t, a := d.visit.topology, d.visit.aim
+	var options []option
+	for _, w := range t.workloads {
+		weight := cmp.Or(a.workloads[w.Name()], 1)
+		if a.prefersSpeed && t.hasParts() && isTransactional(w) {
+			weight *= weight * 2 // the workloads that see most get the forms first
+		}
+		if e := d.visit.edge; e == nil || e.workloads[w.Name()] {
+			options = append(options, option{w.Name(), weight})
+		}
+	}
+	d.plan.Workload = d.choose(a.name, ofWorkload, options)
+	i := slices.IndexFunc(t.workloads, func(w workloads.Workload) bool { return w.Name() == d.plan.Workload })
+	if i >= 0 {
+		d.workload = t.workloads[i]
+	}
+	return i >= 0
+}
+
+// drawServers draws what stays for the rest of the visit.
+func (d *drawing) drawServers() {
+	v, before := d.visit, len(d.picks)
+	d.drawLevels(false)
+	if _, hasRun := d.memory.Boots[v.topology.target]; hasRun && v.edge == nil && d.chance(0.6) {
+		d.drawThresholds()
+	}
+	v.cluster.Level, v.cluster.Set = d.plan.Level, d.plan.Set
+	v.picks = slices.Concat(v.picks, d.picks[before:])
+}
+
+func (d *drawing) drawThresholds() {
+	t := d.visit.topology
+	for _, name := range d.thresholdsOf(t) {
+		if values := t.Thresholds[name]; len(values) > 0 && d.chance(0.6*d.trust(ofThreshold, name)) {
+			d.plan.Set = with(d.plan.Set, name, values[d.rng.IntN(len(values))])
+			d.note(ofThreshold, name)
+		}
+	}
+}
+
+// drawLoad draws how the clients behave.
+func (d *drawing) drawLoad() {
+	a, p := d.visit.aim, &d.plan
+	field := func(name string, options []option, set func(value string)) {
+		if d.isNamed(name) {
+			return
+		}
+		if value := d.choose(a.name+" "+p.Workload, name, options); value != "" && value != usual {
+			set(value)
+		}
+	}
+	rates := a.rates
+	if !d.hasContainers() && !d.visit.topology.isBorrowed() { // simulated servers are as fast as the checks are slow
+		rates = []option{{"200", 2}, {"1000", 1}}
+	}
+	field(ofRate, rates, func(v string) { p.Rate, _ = strconv.ParseFloat(v, 64) })
+	field(ofClients, []option{{"10", 3}, {"20", 3}, {"4", 1}, {"50", 1.5}}, func(v string) {
+		n, _ := strconv.Atoi(v)
+		p.Concurrency = max(n, d.visit.cluster.Nodes, p.ClientsFrom) // each node needs a client
+	})
+	field(ofTurnover, []option{{usual, 3}, {"4", 1}, {"16", 1.5}, {"256", 0.5}}, func(v string) { p.OpsPerKey, _ = strconv.Atoi(v) })
+	field(ofTimeout, []option{{"1s", 3}, {"3s", 1}}, func(v string) { p.OpTimeout, _ = time.ParseDuration(v) })
+	if p.Workload == "lock" { // the only one whose clients pause; 3 s outlast a lease
+		field(ofPause, []option{{"3s", 6}, {"1s", 1}, {usual, 1}}, func(v string) { p.ClientPause, _ = time.ParseDuration(v) })
+	}
+}
+
+// usual stands for the default of a field.
+const usual = "default"
+
+func (d *drawing) hasContainers() bool {
+	_, has := d.visit.topology.first.Target.(targets.Images)
+	return has
+}
+
+// fitTimes gives the run its length, and puts the faults into it.
+func (d *drawing) fitTimes(s script) {
+	const (
+		shortest = 4 * time.Second
+		longest  = 40 * time.Second
+		// loadFactor is how much longer the load lasts than all else in a run.
+		loadFactor = 2.7
+	)
+	p, v := &d.plan, d.visit
+	if p.TimeLimit == 0 && len(d.base.Faults) == 0 {
+		p.TimeLimit = max(shortest, s.least, 2*p.ClientPause)
+		if v.edge == nil {
+			p.TimeLimit = max(p.TimeLimit, min(longest, time.Duration(loadFactor*float64(d.memory.Idle[idleKey(v)]))))
+		}
+		if d.memory.Total.Time > 10*time.Minute && d.chance(0.1) { // some bugs need time, or much data
+			p.TimeLimit *= 4
+		}
+		p.TimeLimit = p.TimeLimit.Round(time.Second)
+	}
+	if !d.isNamed("faults") {
+		p.Faults = s.faultsWithin(p.TimeLimit)
+		p.Disk = cmp.Or(d.base.Disk, d.diskFor(p.Faults))
+	}
+	claim := d.promiseAt(d.levels, nil)
+	isAtOnce := v.cluster.Nodes == 1 || guarantee.IsFresh(claim.Model) || isTransactional(d.workload) && claim.Model != ""
+	if !d.isNamed("quiesce") && isAtOnce && claim.Lag == 0 {
+		p.Quiesce = 200 * time.Millisecond
+	}
+}
+
+// diskFor keeps the disks of the cluster if they do for the faults.
+func (d *drawing) diskFor(faults []plan.Fault) string {
+	kept := d.visit.cluster.Disk
+	if slices.Index(plan.Disks(), harness.DiskFor(d.catalog.Faults, faults)) <= slices.Index(plan.Disks(), kept) {
+		return kept
+	}
+	return ""
+}
+
+func idleKey(v *visit) string { return fmt.Sprint(v.aim.name, " ", v.topology.target) }
+
+func (d *drawing) setLevel(name, value string) {
+	d.levels = with(d.levels, name, value)
+	d.plan.Level = maps.Clone(d.plan.Level)
+	delete(d.plan.Level, name)
+	if value != d.visit.topology.first.Plan.Level[name] { // otherwise, the level may follow the image
+		d.plan.Level = with(d.plan.Level, name, value)
+	}
+}

@@ -1,0 +1,137 @@
+package swarm
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capstan-dev/capstan/internal/faultkinds"
+	"github.com/capstan-dev/capstan/internal/settings"
+	"github.com/capstan-dev/capstan/reports"
+	"github.com/capstan-dev/capstan/targets"
+)
+
+// Learn counts a run that has taken some time. `repeats` is true if it only showed a violation that was known.
+func (s *Swarm) Learn(r Run, result reports.Run, took time.Duration, violated, repeats bool) {
+	m, v, info := s.memory, r.visit, result.Info
+	if info.Virtual { // so that a seed gives the same hunt
+		took = info.Duration
+	}
+	counted := Tally{Runs: 1, OK: result.Results.Operations.OK, Time: took, Load: min(took, info.Load)}
+	if m.noticeSigns(result) && !repeats {
+		counted.Novel = 1
+	}
+	m.Total.add(counted)
+	charged := counted
+	if repeats {
+		charged.Time *= 2
+	}
+	for _, p := range distinct(r.picks) {
+		m.Failures[failureKey(v.topology.target, p.dimension, p.value)] = -1
+		tallyIn(m.Decks, p.deckKey()).add(charged)
+		if violated && p.dimension == ofEdge {
+			m.Decks[p.deckKey()].Runs = edgeTries
+		}
+	}
+	for _, p := range shown(r.picks) {
+		m.tried(p.dimension, p.value).add(counted)
+	}
+	if v.runs == 0 && !info.Virtual {
+		m.Boots[v.topology.target] = follow(m.Boots[v.topology.target], info.Boot)
+	}
+	m.Boots[v.topology.target] += 0 // it has run
+	// A system that stays ill says nothing about the next run.
+	idle := min(took-counted.Load, 2*m.Boots[v.topology.target]+6*time.Second)
+	m.Idle[idleKey(v)] = follow(m.Idle[idleKey(v)], idle)
+	v.runs, v.spent, v.cluster.Disk = v.runs+1, v.spent+took, r.Plan.Disk
+}
+
+// follow is a moving average that soon forgets long times, like the one for building an image.
+func follow(usual, now time.Duration) time.Duration {
+	if usual == 0 || now < usual/2 {
+		return now
+	}
+	return (2*usual + now) / 3
+}
+
+func distinct(picks []pick) []pick {
+	picks = slices.Clone(picks)
+	slices.SortFunc(picks, func(a, b pick) int { return strings.Compare(a.deckKey(), b.deckKey()) })
+	return slices.Compact(picks)
+}
+
+// shown returns each value of a run once, whichever decks gave it.
+func shown(picks []pick) (all []pick) {
+	for _, p := range picks {
+		if !p.hidden {
+			all = append(all, pick{dimension: p.dimension, value: p.value})
+		}
+	}
+	return distinct(all)
+}
+
+// Blame finds out why a run could not start, so that later runs avoid it. It returns true if the error names
+// something that was drawn: then nothing is wrong with the user's plan.
+func (s *Swarm) Blame(r Run, trouble error, took time.Duration) (explained bool) {
+	m, target := s.memory, r.visit.topology.target
+	m.Total.Time += took
+	why, _, _ := strings.Cut(trouble.Error(), "\n")
+	culprits := s.culprits(r, trouble)
+	for _, p := range culprits {
+		m.Failures[failureKey(target, p.dimension, p.value)] = hopeless
+		m.tried(p.dimension, p.value).Refused = why
+	}
+	if len(culprits) > 0 {
+		return true
+	}
+	s.visit = nil
+	_, hasRun := m.Boots[target]
+	for _, p := range distinct(r.picks) {
+		tallyIn(m.Decks, p.deckKey()).add(Tally{Runs: 1, Time: took})
+	}
+	for _, p := range shown(r.picks) {
+		key := failureKey(target, p.dimension, p.value)
+		isSuspect := p.dimension == ofTopology && len(s.topologies) > 1 ||
+			hasRun && (p.dimension == ofThreshold || p.dimension == ofNodes || strings.HasPrefix(p.dimension, ofLevel("")))
+		if isSuspect && m.Failures[key] >= 0 {
+			m.Failures[key]++
+			m.tried(p.dimension, p.value).Refused = why
+		}
+	}
+	return false
+}
+
+// culprits returns what an error names, unless the user chose it.
+func (s *Swarm) culprits(r Run, trouble error) (all []pick) {
+	var lacks *targets.LacksError
+	if errors.As(trouble, &lacks) {
+		dimension := strings.Replace(lacks.Field, ".", " ", 1)
+		for _, v := range lacks.Values {
+			if !s.isNamed(dimension) && s.memory.Tried[dimension][v] != nil {
+				all = append(all, pick{dimension: dimension, value: v})
+			}
+		}
+		return slices.DeleteFunc(all, func(p pick) bool { return s.memory.trust(r.Plan.Target, p.dimension, p.value) == 0 })
+	}
+	var setting *settings.Error
+	refusesSetting := errors.As(trouble, &setting)
+	return slices.DeleteFunc(shown(r.picks), func(p pick) bool {
+		switch {
+		case s.memory.Failures[failureKey(r.Plan.Target, p.dimension, p.value)] < 0:
+			return true
+		case p.dimension == ofThreshold:
+			return !refusesSetting || !strings.Contains(trouble.Error(), p.value)
+		}
+		return p.dimension != ofFault || !slices.Contains(refusedKinds(trouble), p.value)
+	})
+}
+
+// refusedKinds returns the kinds in a fault that the machine cannot inject.
+func refusedKinds(trouble error) []string {
+	text, _, refused := strings.Cut(trouble.Error(), " is not applicable to ")
+	if !refused {
+		return nil
+	}
+	return faultkinds.InText(strings.TrimPrefix(text, "fault "))
+}
