@@ -19,7 +19,7 @@ func NotApplied(err error) error {
 // LacksError says that the release of the servers cannot do something that the plan asks for. A
 // hunt goes on without it.
 type LacksError struct {
-	// Field is the field of the plan: "workload", or "level." and a name.
+	// Field is the field of the plan: "target", "workload", or "level." and a name.
 	Field string
 	// Values has the values, or the parts of a value, that are not possible.
 	Values []string

@@ -34,6 +34,8 @@ type Config struct {
 	Found      func(checker.Result) bool
 	FinalReads bool
 	Boot       time.Duration
+	// With NoRecovery and NoConvergence, the run does not wait until it can prove these findings.
+	NoRecovery, NoConvergence bool
 	// Removed is true if the cluster is removed after the run, so that an
 	// interruption need not wait for the heal.
 	Removed bool

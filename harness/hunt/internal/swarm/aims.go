@@ -36,7 +36,7 @@ func deaths() aim {
 	return aim{
 		name: "deaths", threats: []threat{serverDeaths, powerFailures}, like: "kill", least: 1,
 		workloads: map[string]float64{"set": 30, "log": 20, "queue": 15, "append": 15, "watch": 5, "register": 3, "ids": 2, "counter": 2},
-		rates:     []option{{"0", 4}, {"1000", 1}, {"200", 1}},
+		rates:     []option{{"0", 2}, {"1000", 3}, {"200", 0.5}},
 	}
 }
 

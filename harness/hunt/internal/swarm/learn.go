@@ -106,9 +106,9 @@ func (s *Swarm) Blame(r Run, trouble error, took time.Duration) (explained bool)
 func (s *Swarm) culprits(r Run, trouble error) (all []pick) {
 	var lacks *targets.LacksError
 	if errors.As(trouble, &lacks) {
-		dimension := strings.Replace(lacks.Field, ".", " ", 1)
+		dimension := strings.NewReplacer(".", " ", "target", ofTopology).Replace(lacks.Field)
 		for _, v := range lacks.Values {
-			if !s.isNamed(dimension) && s.memory.Tried[dimension][v] != nil {
+			if len(s.memory.Tried[dimension]) > 1 && s.memory.Tried[dimension][v] != nil { // otherwise, the user has named it
 				all = append(all, pick{dimension: dimension, value: v})
 			}
 		}

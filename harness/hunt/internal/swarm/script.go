@@ -156,7 +156,11 @@ func (d *drawing) addDeaths(s *script, k nemesis.Kind) {
 		return
 	case held:
 		d.note(ofFault, breakpoint)
-		s.recur(breakpoint+" + 150ms "+k.Name+"(same)", 100*time.Millisecond, restart+400*time.Millisecond, 12)
+		victim := "one"
+		if d.visit.topology.namesPrimary() && d.visit.cluster.Nodes > 1 && d.chance(0.8) { // without elections, more deaths fit into the time
+			victim = "non-primary"
+		}
+		s.recur(fmt.Sprintf("%s(%s) + 150ms %s(same)", breakpoint, victim, k.Name), 100*time.Millisecond, restart+100*time.Millisecond, 18)
 		return
 	}
 	victims := d.chooseVictims(k)
