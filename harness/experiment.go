@@ -73,6 +73,8 @@ type Haste struct {
 	// Recovery and Convergence give up after seconds on a system that stays silent, or whose replicas differ.
 	// To prove that these are defects takes minutes.
 	Recovery, Convergence bool
+	// Advice leaves out the search for levels at which more is promised.
+	Advice bool
 }
 
 // Cause tells what kind of problem made a run fail.
@@ -115,6 +117,7 @@ func (s Experiment) Run(ctx context.Context, o Options) (reports.Run, error) {
 	if o.Stop == nil {
 		o.Stop = ctx
 	}
+	s.noAdvice = o.Haste.Advice
 	d, err := makeDir(o.Dir, s.Plan)
 	if err != nil {
 		return reports.Run{}, withCause(BadData, err)

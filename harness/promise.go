@@ -26,6 +26,9 @@ func (s Experiment) RecordPromise(info *plan.Info) { s.recordPromise(info, nil) 
 // without capstan's doing ends a promise like the same fault of the plan.
 func (s Experiment) recordPromise(info *plan.Info, windows []history.Window) {
 	s.recordRemaining(info, windows)
+	if s.noAdvice {
+		return
+	}
 	// A run with another setup may inject faults that this one did not reach.
 	faults := s.plannedKinds()
 	for _, w := range windows {

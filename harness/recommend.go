@@ -17,7 +17,7 @@ func (s Experiment) strongerSetup(now string, versions map[string]string, faults
 	spec := s.Spec("", nil)
 	spec.Versions = versions
 	try := func(name string, t targets.Topology, levels map[string]string) {
-		for _, change := range levelChanges(t.Levels) {
+		for _, change := range levelChanges(t.Levels, levels) {
 			spec.Levels = map[string]string{}
 			maps.Copy(spec.Levels, levels)
 			maps.Copy(spec.Levels, change)
@@ -47,14 +47,14 @@ func (s Experiment) strongerSetup(now string, versions map[string]string, faults
 // maxChanges is more levels than any promise depends on.
 const maxChanges = 4
 
-// levelChanges returns all ways to set up to maxChanges levels, the smallest first.
-func levelChanges(levels []targets.Level) []map[string]string {
+// levelChanges returns all ways to change up to maxChanges levels, the smallest first.
+func levelChanges(levels []targets.Level, now map[string]string) []map[string]string {
 	all := []map[string]string{nil}
 	for _, l := range levels {
 		for _, earlier := range all {
 			for _, v := range l.Values {
-				if len(earlier) == maxChanges {
-					break
+				if len(earlier) == maxChanges || v == now[l.Name] {
+					continue
 				}
 				change := map[string]string{l.Name: v}
 				maps.Copy(change, earlier)

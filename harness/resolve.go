@@ -50,6 +50,7 @@ type Experiment struct {
 	kinds     faultkinds.Set
 	endpoints []string          // with their secrets
 	settings  map[string]string // see targets.Spec.Settings
+	noAdvice  bool              // see Haste.Advice
 }
 
 // Spec returns the request for the cluster. run becomes a part of the container

@@ -164,11 +164,10 @@ const (
 func (h *Hunt) makeRun(ctx context.Context, s swarm.Run, dir string) (reports.Run, error) {
 	o := h.Each
 	o.Dir, o.VerdictOnly = dir, true
-	var promised plan.Info
-	s.RecordPromise(&promised)
-	o.StopAtFirst, o.OnlyBrokenPromises = h.swarm == nil || s.Plan.TimeLimit > shortRun, promised.Claim != ""
+	promised := s.Promise()
+	o.StopAtFirst, o.OnlyBrokenPromises = h.swarm == nil || s.Plan.TimeLimit > shortRun, promised != ""
 	if h.swarm != nil {
-		o.Haste = h.hasteFor(s, promised.Claim)
+		o.Haste = h.hasteFor(s, promised)
 	}
 	_ = output.RemoveRun(o.Dir) // left by a hunt that was killed
 	run, err := s.Run(ctx, o)
@@ -186,6 +185,7 @@ func (h *Hunt) hasteFor(s swarm.Run, claim string) harness.Haste {
 	}
 	haste := harness.Haste{
 		Boot:        s.Boot,
+		Advice:      !s.Edge,
 		Recovery:    s.MayBreak || isKnown("no-recovery"),
 		Convergence: s.MayBreak || isKnown("no-convergence") || guarantee.IsFresh(claim), // a stale final read is a violation already
 	}

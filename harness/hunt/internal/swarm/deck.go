@@ -63,7 +63,7 @@ func (d *drawing) take(p pick, options []option) string {
 	best, least := "", math.Inf(1)
 	for i, o := range options {
 		weight := o.weight * tallies[i].promise() * d.trust(p.dimension, o.value)
-		turn := (float64(tallies[i].Time)/float64(oneRun) + 0.2 + d.rng.Float64()) / weight
+		turn := (float64(tallies[i].Time)/float64(oneRun) + 0.2 + d.luck*d.rng.Float64()) / weight
 		if weight > 0 && turn < least {
 			best, least = o.value, turn
 		}

@@ -24,7 +24,9 @@ var errNothingLeft = errors.New("no topology or workload is left that has not fa
 // drawing is one run while it is drawn.
 type drawing struct {
 	*Swarm
-	rng      *rand.Rand
+	rng *rand.Rand
+	// luck is by how many runs a choice may come early. It grows if the target refuses what is due.
+	luck     float64
 	visit    *visit
 	picks    []pick
 	plan     plan.Plan
@@ -225,7 +227,7 @@ func (d *drawing) fitTimes(s script) {
 	p, v := &d.plan, d.visit
 	if p.TimeLimit == 0 && len(d.base.Faults) == 0 {
 		p.TimeLimit = max(shortest, s.least, 2*p.ClientPause)
-		if v.edge == nil {
+		if v.edge == nil && (v.runs > 0 || !v.aim.prefersSpeed) { // without faults, later runs pay for the start
 			p.TimeLimit = max(p.TimeLimit, min(longest, time.Duration(loadFactor*float64(d.memory.Idle[idleKey(v)]))))
 		}
 		if d.memory.Total.Time > 10*time.Minute && d.chance(0.1) { // some bugs need time, or much data
@@ -253,7 +255,9 @@ func (d *drawing) diskFor(faults []plan.Fault) string {
 	return ""
 }
 
-func idleKey(v *visit) string { return fmt.Sprint(v.aim.name, " ", v.topology.target) }
+func idleKey(v *visit) string {
+	return fmt.Sprint(v.aim.name, " ", v.topology.target, " ", v.runs == 0)
+}
 
 func (d *drawing) setLevel(name, value string) {
 	d.levels = with(d.levels, name, value)

@@ -50,7 +50,7 @@ func (s *Swarm) findEdges(t *topology) (all []edge) {
 	nodes := t.first.Plan.Nodes
 	kinds := kindsWith(s.kindsOf(t, nodes), serverDeaths, powerFailures, networkFaults, stalls)
 	for _, w := range t.workloads {
-		if deaths().workloads[w.Name()] < 10 {
+		if edges().workloads[w.Name()] == 0 {
 			continue
 		}
 		var usual []edge
@@ -96,8 +96,11 @@ func edgesOf(c targets.Claim, kinds []nemesis.Kind, nodes int) (all []edge) {
 			}
 			e := edge{kind: kinds[i], together: len(extent.With) > 0 && nodes >= 3, weight: 1}
 			e.name = fmt.Sprint(e.kind.Name, " ", e.together)
-			if extent.Nodes > 1 || e.together { // users count on their copies
-				e.weight *= 8
+			switch { // users count on their copies
+			case e.together:
+				e.weight *= 6
+			case extent.Nodes > 1:
+				e.weight *= 24
 			}
 			if threatOf(e.kind) != powerFailures { // it happens more often
 				e.weight *= 4

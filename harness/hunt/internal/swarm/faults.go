@@ -75,7 +75,10 @@ func (d *drawing) chooseKind(scope string, threats ...threat) (nemesis.Kind, boo
 	options := weighted(faultkinds.Names(kinds, func(nemesis.Kind) bool { return true }), kindWeights(), 1)
 	for i, o := range options {
 		if d.promiseAt(d.levels, []string{o.value}).Model == "" {
-			options[i].weight *= 0.1
+			options[i].weight *= 0.3
+		}
+		if threatOf(kinds[i]) == diskFaults { // the other aims have none of them
+			options[i].weight *= 8
 		}
 	}
 	return faultkinds.Find(kinds, d.choose(scope, ofFault, options))
@@ -101,8 +104,10 @@ func (d *drawing) chooseVictims(k nemesis.Kind) string {
 		return ""
 	case serverDeaths, powerFailures:
 		options = append(options, option{"all", 4}, option{"majority", 1})
-	case networkFaults, stalls, clockFaults, maintenance:
-		options = append(options, option{"all", 1}, option{"majority", 0.5})
+	case maintenance:
+		options = append(options, option{"all", 3})
+	case networkFaults, stalls, clockFaults:
+		options = append(options, option{"all", 0.3}, option{"majority", 0.3})
 	}
 	return d.chooseHidden(string(threatOf(k)), "victims", options)
 }
@@ -121,6 +126,7 @@ func (d *drawing) text(k nemesis.Kind, victims string) string {
 			value = d.choose("", ofTask, evenly(d.visit.topology.Maintenance))
 		case p.Name == "shape":
 			value = d.chooseShape(p)
+		case p.Name == "way" && k.Name == "partition": // only one shape has it
 		case p.Name == "reset" && d.chance(0.6): // after a cut, TCP waits for long
 			args = append(args, p.Name)
 		case d.chance(0.3):
@@ -139,7 +145,9 @@ func (d *drawing) text(k nemesis.Kind, victims string) string {
 func (d *drawing) chooseShape(p nemesis.Param) string {
 	t := d.visit.topology
 	shapes := slices.DeleteFunc(slices.Clone(p.Words), func(w string) bool {
-		return strings.ContainsAny(w, "|>") || strings.HasPrefix(w, "primar") && !t.namesPrimary() || w == "roles" && len(t.Names) == 0
+		f, err := nemesis.Parse(d.catalog.Faults, "partition:"+w)
+		return err != nil || d.visit.cluster.Nodes > 0 && nemesis.MinNodes(f) > d.visit.cluster.Nodes ||
+			strings.ContainsAny(w, "|>") || strings.HasPrefix(w, "primar") && !t.namesPrimary() || w == "roles" && len(t.Names) == 0
 	})
 	return d.chooseHidden("", p.Name, weighted(shapes, map[string]float64{"primary": 8, "halves": 3, "one": 2}, 1))
 }

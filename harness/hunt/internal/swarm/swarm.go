@@ -83,6 +83,16 @@ type Run struct {
 	picks []pick
 }
 
+// Promise returns the strongest model that is promised in spite of all faults of the plan, or "".
+func (r Run) Promise() string {
+	var faults []string
+	for _, f := range r.Plan.Faults {
+		faults = append(faults, f.Name)
+	}
+	left, _ := r.Topology.ClaimsOf(r.Spec("", nil)).Of(r.Workload).Under(faults)
+	return left.Model
+}
+
 // maxDraws is how often the swarm draws again if the target refuses a plan.
 const maxDraws = 60
 
@@ -95,7 +105,7 @@ func (s *Swarm) Next(seed uint64, kept bool) (Run, error) {
 	}
 	var refused error
 	for attempt := range maxDraws {
-		d := &drawing{Swarm: s, rng: rng, visit: s.visit}
+		d := &drawing{Swarm: s, rng: rng, visit: s.visit, luck: float64(1 + attempt*attempt)}
 		if attempt >= maxDraws/4 {
 			d.visit = nil
 		}

@@ -115,12 +115,10 @@ func TestStrongestPromisesComeFirst(t *testing.T) {
 	claims := map[string]int{}
 	for seed := range uint64(5) {
 		for _, r := range rehearse(t, newSwarm(t, openPlan("postgres")), seed, 2*time.Minute, nil) {
-			var info plan.Info
-			r.RecordPromise(&info)
-			claims[info.Claim]++
+			claims[r.Promise()]++
 		}
 	}
-	if strong := claims["serializable"] + claims["snapshot-isolation"]; strong < 3*claims["read-committed"] || strong < 3*claims[""] {
+	if strong := claims["serializable"] + claims["snapshot-isolation"] + claims["linearizable"]; strong < 2*(claims["read-committed"]+claims[""]) {
 		t.Errorf("the first runs have the promises %v, want mostly the strong ones", claims)
 	}
 }
