@@ -37,6 +37,9 @@ type Cluster struct {
 	// Maintenance has what operators run beside the clients, like a compaction, by name. A task
 	// returns when it is done, with a few words on what the server did.
 	Maintenance map[string]func(ctx context.Context, node string) (proof string, err error)
+	// HoldThread stops the first thread of a server that gets to a breakpoint, and lets the others
+	// go on. It returns nil if none came in time. The function is nil outside of Docker.
+	HoldThread func(ctx context.Context, node string, b Breakpoint) (*HeldThread, error)
 	// Pods is only set if Kubernetes restarts the servers.
 	Pods Pods
 	// ClientPods is only set if capstan runs outside the Kubernetes cluster of the
@@ -145,6 +148,24 @@ type Processes interface {
 	// State finds out the current state of the process. State does not rely on
 	// what earlier calls have done.
 	State(ctx context.Context, node string) (State, error)
+}
+
+// Breakpoint is the place at which a thread shall stop.
+type Breakpoint struct {
+	// Function is the name of a function of the server, or "any". If it is empty, Seed chooses
+	// among the functions that the server is running.
+	Function string
+	Seed     uint64
+	// Within is how long to wait for a thread.
+	Within time.Duration
+}
+
+// HeldThread is a thread that has stopped at a Breakpoint.
+type HeldThread struct {
+	Function string
+	// Check proves that the thread is held, or was until its process ended. Release lets it go on,
+	// and may be called again.
+	Check, Release func(context.Context) (seen string, proven bool, err error)
 }
 
 // Skew is the difference between a node's wall clock and the true time. The

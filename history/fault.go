@@ -24,6 +24,9 @@ type FaultDetail struct {
 	ID int `json:"id"`
 	// Fault is the whole name, e.g. "partition:primary".
 	Fault string `json:"fault"`
+	// Drawn is the name with what was chosen during the injection, like the function of a
+	// breakpoint. It is empty for most faults.
+	Drawn string `json:"drawn,omitempty"`
 	// Nodes are the nodes that the fault hits, e.g. the isolated nodes.
 	Nodes []string `json:"nodes,omitempty"`
 	// Cut lists the directed links [from, to] that a partition cuts.

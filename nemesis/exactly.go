@@ -1,10 +1,12 @@
 package nemesis
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/history"
@@ -12,8 +14,11 @@ import (
 
 // RecordedFault returns the text of a fault from an earlier run. The text names
 // the nodes and links that the fault hit in that run. The text does not repeat
-// other random values, such as the offset of a clock.
+// other random values, such as the offset of a clock, but the function of a breakpoint.
 func RecordedFault(kinds []Kind, w history.Window) string {
+	if _, err := Parse(kinds, w.Drawn); w.Drawn != "" && err == nil {
+		return w.Drawn
+	}
 	p := &parser{kinds: kinds, text: w.Fault}
 	k, args, err := p.kindAndArguments()
 	if err != nil || p.at < len(p.text) || k.makeList != nil {
@@ -46,6 +51,34 @@ func RecordedFault(kinds []Kind, w history.Window) string {
 		return w.Fault
 	}
 	return text
+}
+
+// stepTexts collects the steps of a fault for FaultDetail.Drawn.
+type stepTexts struct {
+	text    string
+	hasDraw bool
+}
+
+func (s *stepTexts) add(after time.Duration, a Action) {
+	if s.text != "" {
+		s.text += " + "
+	}
+	if after > 0 {
+		s.text += after.String() + " "
+	}
+	drawn := ""
+	if a.drawn != nil {
+		drawn = a.drawn()
+	}
+	s.text += cmp.Or(drawn, a.Fault)
+	s.hasDraw = s.hasDraw || drawn != ""
+}
+
+func (s *stepTexts) drawn() string {
+	if !s.hasDraw {
+		return ""
+	}
+	return s.text
 }
 
 // links returns the links that the fault's argument lists.

@@ -57,6 +57,9 @@ type Action struct {
 	// ScriptRunner.Apply. Script runs in its own task until its context ends.
 	// Script is nil if the fault does not change.
 	Script func(context.Context, *ScriptRunner) error
+
+	// drawn returns, after Do, the text of the fault with the choices that only Do could make.
+	drawn func() string
 }
 
 // Verb performs an action, verifies it, and describes what it observed. The

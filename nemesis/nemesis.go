@@ -99,6 +99,7 @@ func (n *Nemesis) Start(ctx context.Context, id int, f Fault) (detail history.Fa
 	}()
 	rng := rand.New(rand.NewPCG(n.seed, uint64(id)))
 	var before []string
+	var texts stepTexts
 	for i, part := range listSteps(f, rng) {
 		if i > 0 {
 			if err := n.rt.Sleep(ctx, part.After); err != nil {
@@ -114,6 +115,8 @@ func (n *Nemesis) Start(ctx context.Context, id int, f Fault) (detail history.Fa
 			return a.detail, err
 		}
 		before = nodes
+		texts.add(part.After, action)
+		n.updateDetail(a, func(d *history.FaultDetail) { d.Drawn = texts.drawn() })
 	}
 	return a.detail, nil
 }

@@ -32,6 +32,7 @@ const (
 	Handover                       // hand the primary's role to another node
 	Images                         // restart servers from another image
 	Maintenance                    // run the tasks of an operator, like a compaction
+	Threads                        // hold single threads of servers
 )
 
 // power describes one of the Powers. The field `why` is its key in Cluster.Why.
@@ -70,6 +71,7 @@ func powers() []power {
 			return c.Members != nil && c.Members.Upgrade != nil
 		}},
 		{Maintenance, "tasks of maintenance", "Maintenance", func(c *cluster.Cluster) bool { return len(c.Maintenance) > 0 }},
+		{Threads, "threads that capstan can hold", "HoldThread", func(c *cluster.Cluster) bool { return c.HoldThread != nil }},
 	}
 }
 

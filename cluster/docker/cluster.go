@@ -135,6 +135,7 @@ type Cluster struct {
 	disk     DiskBacking
 	host     *hostAgent
 	thaw     *thawAgent
+	holds    atomic.Int64 // counts the breakpoints
 
 	restarting sync.Mutex // held while a node's network is started again
 
@@ -329,7 +330,7 @@ func (c *Cluster) Endpoints(node string) (all []string) {
 func (c *Cluster) Cluster() *cluster.Cluster {
 	v := &cluster.Cluster{
 		Net: c.Net, Procs: c.Procs, Clocks: c.Clocks, Disks: c.Disks, Limits: c.Limits,
-		Incidents: c.watchServers, EchoTime: c.leases.EchoTime, Why: map[string]string{},
+		Incidents: c.watchServers, EchoTime: c.leases.EchoTime, HoldThread: c.holdThread, Why: map[string]string{},
 		Exec: func(ctx context.Context, node string, command ...string) (string, error) {
 			n, err := c.findNode(node)
 			if err != nil {
@@ -341,6 +342,9 @@ func (c *Cluster) Cluster() *cluster.Cluster {
 			_, err := c.host.ensureRunning(ctx)
 			return err
 		},
+	}
+	if err := c.checkThreads(); err != nil {
+		v.HoldThread, v.Why["HoldThread"] = nil, err.Error()
 	}
 	if err := c.Clocks.checkSupport(); err != nil {
 		v.Clocks, v.Why["Clocks"] = nil, err.Error()

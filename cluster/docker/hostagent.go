@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"sync"
@@ -27,13 +28,16 @@ const roleHost = "host"
 type hostAgent struct {
 	c *Cluster
 
-	mu     sync.Mutex // held while the agent is started
-	agent  *agent.Pipe
-	id     string // the id of its container
-	count  int    // the number of attempts to start one
-	ran    bool   // true if an agent has started at least once
-	lapsed error  // set if faults ended because an agent died
+	mu      sync.Mutex // held while the agent is started
+	agent   *agent.Pipe
+	id      string // the id of its container
+	count   int    // the number of attempts to start one
+	ran     bool   // true if an agent has started at least once
+	noAdmin bool   // true if the engine has refused SYS_ADMIN, without which clocks and limits still work
+	lapsed  error  // set if faults ended because an agent died
 }
+
+var refusedCapability = regexp.MustCompile(`(?i)SYS_ADMIN|capabilit|\bcap(s|set)\b`)
 
 // ensureRunning returns the agent, and starts one if none is running. If an
 // agent has died, its faults may have ended. Then the next call of takeLapse
@@ -58,6 +62,11 @@ func (h *hostAgent) ensureRunning(ctx context.Context) (*agent.Pipe, error) {
 	}
 	h.count++
 	a, err := h.start(ctx)
+	if err != nil && !h.noAdmin && refusedCapability.MatchString(err.Error()) {
+		h.noAdmin = true
+		h.count++
+		a, err = h.start(ctx)
+	}
 	switch {
 	case err == nil:
 		h.agent, h.ran = a, true
@@ -164,6 +173,10 @@ func (h *hostAgent) containerConfig() *container.HostConfig {
 		CgroupnsMode: container.CgroupnsModeHost,
 		Mounts:       []mount.Mount{{Type: mount.TypeBind, Source: "/sys/fs/cgroup", Target: onhost.GroupsDir}},
 	}
+	// Breakpoints need perf_event_open. PERFMON would do for new kernels, but not for the seccomp profile of Docker 20.10.
+	if h.c.disk.backed() || !h.noAdmin {
+		config.CapAdd = append(config.CapAdd, "SYS_ADMIN")
+	}
 	propagation := mount.PropagationRSlave
 	switch h.c.disk {
 	case DiskLoop:
@@ -173,7 +186,7 @@ func (h *hostAgent) containerConfig() *container.HostConfig {
 		config.Devices = []container.DeviceMapping{device("/dev/fuse")}
 	}
 	if h.c.disk.backed() {
-		config.CapAdd = append(config.CapAdd, "SYS_ADMIN", "MKNOD")
+		config.CapAdd = append(config.CapAdd, "MKNOD")
 		propagation = mount.PropagationRShared
 	}
 	for _, n := range h.c.Nodes {

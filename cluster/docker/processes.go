@@ -79,7 +79,7 @@ func (p *Processes) Stop(ctx context.Context, node string) error {
 	if err != nil || before == cluster.Dead {
 		return err
 	}
-	if err := errors.Join(p.Resume(ctx, node), p.Continue(ctx, node)); err != nil {
+	if err := errors.Join(p.Resume(ctx, node), p.Continue(ctx, node), p.c.releaseThreads(ctx, id)); err != nil {
 		if now, serr := p.State(ctx, node); serr == nil && now == cluster.Dead {
 			return nil // the server has ended in the meantime
 		}

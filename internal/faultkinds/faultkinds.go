@@ -16,13 +16,13 @@ const (
 	// OnProcesses are the powers over a server that capstan itself starts.
 	OnProcesses = nemesis.Shutdown | nemesis.Processes | nemesis.Freezer | nemesis.Signals
 	// InContainers are the powers over a single node in Docker, whatever runs in it.
-	InContainers = nemesis.ClientLinks | nemesis.Traffic | OnProcesses | nemesis.Clocks | OnDisks | nemesis.Limits
+	InContainers = nemesis.ClientLinks | nemesis.Traffic | OnProcesses | nemesis.Clocks | OnDisks | nemesis.Limits | nemesis.Threads
 	// OnlyDocker are the powers that need the machine of a node, or replace its container.
-	OnlyDocker = nemesis.Clocks | OnDisks | nemesis.Limits | nemesis.Images
+	OnlyDocker = nemesis.Clocks | OnDisks | nemesis.Limits | nemesis.Images | nemesis.Threads
 	// OnlyKubernetes are the powers that Docker lacks.
 	OnlyKubernetes = nemesis.Machines | nemesis.Pods
 	// ByHostAgent are the powers of the program that Cluster.Prepare starts.
-	ByHostAgent = nemesis.Clocks | nemesis.Signals | nemesis.Limits
+	ByHostAgent = nemesis.Clocks | nemesis.Signals | nemesis.Limits | nemesis.Threads
 )
 
 // Needs returns the powers that a kind names, and those that follow from its other fields.

@@ -102,6 +102,9 @@ func (s Set) Powers(offered []string) (p nemesis.Powers) {
 	if p&nemesis.Processes != 0 {
 		p |= nemesis.Shutdown
 	}
+	if p&nemesis.Signals != 0 && p&nemesis.Limits != 0 { // only real processes in Docker have both
+		p |= nemesis.Threads
+	}
 	return p
 }
 

@@ -70,6 +70,7 @@ func Faults() []nemesis.Kind {
 		nemesis.Delete(),
 		nemesis.Pause(),
 		nemesis.Suspend(),
+		nemesis.Breakpoint(),
 		nemesis.Crash(),
 		nemesis.Storm(),
 		nemesis.Rolling(),

@@ -168,7 +168,7 @@ func pickServer(all []stat, now uint64) stat {
 }
 
 func describe(s stat) Process {
-	return Process{PID: s.pid, Name: s.name, Stopped: s.state == 'T' || s.state == 't'}
+	return Process{PID: s.pid, Name: s.name, Stopped: isStopped(s)}
 }
 
 func (h *Host) process(_ context.Context, c Container) (Process, error) {

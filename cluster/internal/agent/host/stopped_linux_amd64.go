@@ -32,7 +32,7 @@ func (v *vdso) tryWhileStopped(f func() error) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if s.state != 'T' && s.state != 't' {
+	if !isStopped(s) {
 		if err := syscall.Kill(v.pid, syscall.SIGSTOP); err != nil {
 			return false, fmt.Errorf("stop it: %w", err)
 		}

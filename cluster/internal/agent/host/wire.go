@@ -1,5 +1,5 @@
 // Package host is the part of an agent that acts on the host of the nodes. This
-// part pauses server processes, shifts their clocks, breaks their disks, and
+// part pauses server processes or single threads, shifts their clocks, breaks their disks, and
 // limits their CPU time and memory. The agent can see all processes of the
 // host. The agent finds the processes of a container by the container's id, and
 // does not change any other processes.
@@ -13,6 +13,12 @@ const (
 	// VerbContinue resumes the server process. Both answer with the Process.
 	VerbSuspend  = "suspend"
 	VerbContinue = "continue"
+	// VerbHold takes a Breakpoint, and answers when a thread is Held, or the time is over.
+	// VerbHeld and VerbRelease take a HoldID, and answer in the same way. VerbReleaseAll takes a Container.
+	VerbHold       = "hold"
+	VerbHeld       = "held"
+	VerbRelease    = "release"
+	VerbReleaseAll = "release-all"
 	// VerbSkew takes a Skew. The answer has the type Skewed.
 	VerbSkew = "skew"
 	// VerbClock takes a Container and answers with its Clock.
@@ -72,6 +78,36 @@ type Process struct {
 	Name string `json:"name"`
 	// Stopped is true if a signal has stopped the process.
 	Stopped bool `json:"stopped"`
+}
+
+// Breakpoint asks to hold one thread of a container, see cluster.Breakpoint.
+type Breakpoint struct {
+	ID        int    `json:"id"`
+	Container string `json:"container"`
+	Function  string `json:"function,omitempty"`
+	Seed      uint64 `json:"seed"`
+	Within    int64  `json:"within"` // nanoseconds
+}
+
+// Anywhere stands for a function if any thread will do that is at work.
+const Anywhere = "any"
+
+// HoldID names an earlier Breakpoint.
+type HoldID struct {
+	ID int `json:"id"`
+}
+
+// Held describes the thread that got to a breakpoint. It is zero if there is none.
+type Held struct {
+	Thread   int    `json:"thread"`
+	Process  string `json:"process"`
+	Function string `json:"function"`
+	// Among is the number of functions from which the agent drew.
+	Among int   `json:"among,omitempty"`
+	For   int64 `json:"for"` // nanoseconds
+	// Stopped and Ended say what the kernel reports of the thread now.
+	Stopped bool `json:"stopped"`
+	Ended   bool `json:"ended"`
 }
 
 // Skew is the wanted clock of a container's processes. The zero value is the
