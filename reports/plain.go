@@ -26,6 +26,7 @@ var meanings = map[string]string{
 	"duplicate":           "Something is there twice that must be there only once.",
 	"repeat":              "Something was delivered twice.",
 	"gap":                 "A client was not told of a write.",
+	"early-progress":      "A client was told that it had all writes, but one was missing.",
 	"disagreement":        "Two clients saw the writes in different orders.",
 	"reordered":           "A client saw a later write, but not the earlier one.",
 	"causal-reverse":      "A client saw a later write, but not the earlier one.",

@@ -151,7 +151,7 @@ func jointModels() []Model {
 		{Name: "mutual-exclusion", ops: "acquire v? {any}, !load v? {any}, !save v {any}, release v? {any}, look v? {any}", Doc: "acquire, load, save and release of locks with a lease: never two at a time", check: plain(lock.NewExclusion(lock.ExclusionOptions{}))},
 		{Name: "protected-lists", ops: "acquire v? {any}, load v? {any}, save v {any}, release v? {any}, look v? {any}", neverGuessed: true, Doc: "the same, and look: no element that was saved under a lock is lost", check: plain(lock.NewProtected())},
 		{Name: "kafka", ops: "[send k v], [poll], [abort], [rebalance], assign v? {any}, subscribe v? {any}, crash v? {any}, debug-topic-partitions v? {any}", Doc: "logs with offsets, send and poll: nothing lost, twice, skipped or out of order", check: plain(kafka.New())},
-		{Name: "watch", ops: "write v, !watch v? {any}", Doc: "write and watch: all are told of the same writes in the same order", check: plain(watch.NewChecker())},
+		{Name: "watch", ops: "write v {any}, !watch v? {any}, compact v", Doc: "write and watch: all are told of the same writes in the same order", check: plain(watch.NewChecker())},
 	}
 }
 

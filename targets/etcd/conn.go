@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/capstan-dev/capstan/internal/watchstream"
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/workloads/counter"
 	"github.com/capstan-dev/capstan/workloads/ids"
@@ -25,9 +26,11 @@ import (
 type Conn struct {
 	s *session
 	// reads contains the options for all read requests.
-	reads  []clientv3.OpOption
-	fenced bool
-	held   map[int]int64 // the tokens of this process' locks
+	reads   []clientv3.OpOption
+	fenced  bool
+	held    map[int]int64 // the tokens of this process' locks
+	notices bool          // watches ask for notices of progress
+	stream  *stream
 }
 
 var (
@@ -43,8 +46,8 @@ func (s *system) Open(ctx context.Context, node string, _ int) (io.Closer, error
 	if err != nil {
 		return nil, targets.NotApplied(err)
 	}
-	c := &Conn{s: ses, fenced: lock.Fenced(s.Spec.Levels), held: map[int]int64{}}
-	if s.Spec.Levels[levelRead] == readSerializable {
+	c := &Conn{s: ses, fenced: lock.Fenced(s.levels()), held: map[int]int64{}, notices: s.watchesHave(watchstream.Progress)}
+	if s.levels()[levelRead] == readSerializable {
 		c.reads = []clientv3.OpOption{clientv3.WithSerializable()}
 	}
 	return c, nil

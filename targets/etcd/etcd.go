@@ -2,8 +2,11 @@
 package etcd
 
 import (
+	"maps"
+	"slices"
 	"time"
 
+	"github.com/capstan-dev/capstan/internal/watchstream"
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/internal/failover"
 	"github.com/capstan-dev/capstan/workloads/lock"
@@ -39,7 +42,8 @@ func (Target) Topologies() []targets.Topology {
 		Nodes: 3, Min: 1, Max: 7, Faults: faults, Conn: (*Conn)(nil), Claims: claims, Settings: scheme,
 		DefaultFaults: failover.Faults(),
 		Recovery:      failover.Timeout{Setting: "election-timeout", Unit: "ms", Usual: time.Second}.Recovery,
-		Levels: append(clientLevels(), targets.Level{
+		Maintenance:   slices.Sorted(maps.Keys(tasks())), Thresholds: thresholds(),
+		Levels: append(clientLevels(watchstream.Compaction), targets.Level{
 			Name: levelSync, Doc: "always: a member syncs its log before it acknowledges; unsafe-never: --unsafe-no-fsync",
 			Values: []string{"always", syncNever},
 		}, targets.Level{
@@ -50,15 +54,22 @@ func (Target) Topologies() []targets.Topology {
 	return []targets.Topology{cluster, targets.External(form().Example, 9, (*Conn)(nil), clientLevels()...)}
 }
 
-func clientLevels() []targets.Level {
+// clientLevels takes the parts of watches that only a cluster of our own can have, because they affect all keys.
+func clientLevels(ownParts ...string) []targets.Level {
 	return []targets.Level{
 		{
 			Name: levelRead, Doc: "linearizable: a read asks a quorum; serializable: the member answers from its own copy",
-			Values: []string{"linearizable", readSerializable},
+			Values: []string{"linearizable", readSerializable}, OfClients: true,
 		},
 		{
 			Name: lock.Fencing, Doc: "whether the data that a lock protects is read and written with the lock's creation revision as a fencing token",
-			Values: []string{lock.NoFencing, lock.FencingToken},
+			Values: []string{lock.NoFencing, lock.FencingToken}, OfClients: true,
+		},
+		{
+			Name: watchstream.Level, OfClients: true,
+			Doc: "what the clients of the workload watch do besides puts: txns change several keys, progress asks for notices, " +
+				"moves resume on other members, slow watchers rest for seconds",
+			Parts: append([]string{watchstream.Deletes, watchstream.Txns, watchstream.Progress, watchstream.Moves, watchstream.Slow}, ownParts...),
 		},
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/capstan-dev/capstan/internal/watchstream"
 	"github.com/capstan-dev/capstan/targets/deploy"
 	"github.com/capstan-dev/capstan/targets/internal/singleconn"
 )
@@ -28,6 +29,7 @@ type session struct {
 	*singleconn.Channel
 	prefix string // the prefix of all keys
 	token  *token
+	slow   bool // see slowWindow
 
 	kv          clientv3.KV
 	leases      pb.LeaseClient
@@ -41,7 +43,7 @@ func (s *system) connect(ctx context.Context, node string) (*session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", node, err)
 	}
-	ses, err := openSession(ctx, conn, s.Endpoint(node), &s.token)
+	ses, err := openSession(ctx, conn, s.Endpoint(node), &s.token, s.watchesHave(watchstream.Slow))
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", node, err)
 	}
@@ -51,12 +53,15 @@ func (s *system) connect(ctx context.Context, node string) (*session, error) {
 	return ses, nil
 }
 
-func openSession(ctx context.Context, conn net.Conn, e deploy.Endpoint, t *token) (*session, error) {
+func openSession(ctx context.Context, conn net.Conn, e deploy.Endpoint, t *token, slow bool) (*session, error) {
 	trust := insecure.NewCredentials()
 	if e.TLS != nil {
 		trust = credentials.NewTLS(e.TLS)
 	}
 	options := []grpc.DialOption{grpc.WithTransportCredentials(trust)}
+	if slow {
+		options = append(options, grpc.WithStaticStreamWindowSize(slowWindow))
+	}
 	user := e.URL != nil && e.User != nil
 	if user {
 		options = append(options, grpc.WithPerRPCCredentials(t))
@@ -71,7 +76,7 @@ func openSession(ctx context.Context, conn net.Conn, e deploy.Endpoint, t *token
 		}
 	}
 	return &session{
-		Channel: channel, token: t,
+		Channel: channel, token: t, slow: slow,
 		kv:     clientv3.NewKVFromKVClient(pb.NewKVClient(channel), nil),
 		leases: pb.NewLeaseClient(channel), watch: pb.NewWatchClient(channel),
 		cluster: pb.NewClusterClient(channel), maintenance: pb.NewMaintenanceClient(channel),

@@ -2,9 +2,11 @@ package etcd
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/capstan-dev/capstan/cluster/docker"
+	"github.com/capstan-dev/capstan/internal/watchstream"
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/deploy"
 	"github.com/capstan-dev/capstan/targets/internal/packaged"
@@ -61,6 +63,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	if err == nil {
 		s.Cluster().Primaries = s.primaries
 		s.Cluster().Members = s.members()
+		s.Cluster().Maintenance = s.maintenance()
 	}
 	return s, err
 }
@@ -70,17 +73,32 @@ type system struct {
 	volume string // the folder in which the members store their data
 	prefix string // the prefix of the run's keys; empty if the run has the whole system to itself
 	token  token
-	flags  []string // the settings
+	flags  []string          // the settings
+	tuned  map[string]string // the levels of a later run on the same cluster
 }
 
 var (
-	_ targets.Reusable  = (*system)(nil)
+	_ targets.Tunable   = (*system)(nil)
 	_ targets.Endpoints = (*system)(nil)
 )
 
 // Fresh implements targets.Reusable.
-func (s *system) Fresh() targets.System {
-	return &system{Deployment: s.Deployment, volume: s.volume, flags: s.flags, prefix: deploy.PlaceName() + "/"}
+func (s *system) Fresh() targets.System { return s.FreshAt(s.tuned) }
+
+// FreshAt implements targets.Tunable.
+func (s *system) FreshAt(levels map[string]string) targets.System {
+	return &system{Deployment: s.Deployment, volume: s.volume, flags: s.flags, prefix: deploy.PlaceName() + "/", tuned: levels}
+}
+
+func (s *system) levels() map[string]string {
+	if s.tuned != nil {
+		return s.tuned
+	}
+	return s.Spec.Levels
+}
+
+func (s *system) watchesHave(part string) bool {
+	return slices.Contains(targets.SplitParts(s.levels()[watchstream.Level]), part)
 }
 
 func (s *system) nodes(spec targets.Spec, image docker.ImageFacts) []docker.NodeSpec {

@@ -9,6 +9,7 @@ import (
 	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/humanize"
+	"github.com/capstan-dev/capstan/internal/watchstream"
 )
 
 // NewChecker returns the checker named "watch". The operations are write v and
@@ -26,7 +27,7 @@ import (
 //     began later was reported.
 //   - backwards: a revision went back.
 //
-// The check takes O(n).
+// The check takes O(n). It also judges the histories of watches that last, whose values are objects.
 func NewChecker() checker.Checker { return watch{} }
 
 type watch struct{}
@@ -77,6 +78,9 @@ func (watch) Check(ctx context.Context, h *history.History) (checker.Result, err
 	pairs, err := history.Pairs(h)
 	if err != nil {
 		return checker.Result{}, err
+	}
+	if watchstream.Recognizes(pairs) {
+		return watchstream.Check(ctx, pairs)
 	}
 	c := check{writes: map[int]history.Pair{}, revisions: map[int64]firstReport{0: {}}, places: map[int]firstReport{}, observers: map[int]bool{}}
 	var watches []history.Pair

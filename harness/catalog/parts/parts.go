@@ -6,6 +6,7 @@ package parts
 import (
 	"github.com/capstan-dev/capstan/checker/linear"
 	"github.com/capstan-dev/capstan/internal/guarantee"
+	"github.com/capstan-dev/capstan/internal/watchstream"
 	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/workloads"
@@ -46,7 +47,7 @@ func Workloads(p plan.Plan, claim string) []workloads.Workload {
 		longfork.New(),
 		sequential.New(),
 		ids.New(),
-		watch.New(),
+		watchstream.Extend(watch.New(), p.Level),
 		log.New(log.Options{Duplicates: claim == plan.AtLeastOnce || claim == plan.Durable}),
 		queue.New(queue.Options{Once: claim == plan.ExactlyOnce || claim == "linearizable"}),
 	}
