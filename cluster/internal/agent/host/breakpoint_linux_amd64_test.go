@@ -184,8 +184,8 @@ func TestServerSurvivesTheAgent(t *testing.T) {
 	server := startChild(t, "server")
 	server.steps(t)
 	for function, isReady := range map[string]func(tid int) bool{
-		workName:             func(tid int) bool { return stateOf(tid) == 't' },
-		"host.breakpointsOf": func(tid int) bool { return readStatus(tid)["TracerPid"] != "0" }, // the server never gets there
+		workName:                    func(tid int) bool { return stateOf(tid) == 't' },
+		"host.TestNamesOfFunctions": func(tid int) bool { return readStatus(tid)["TracerPid"] != "0" }, // the server never gets there
 	} {
 		agent := startChild(t, fmt.Sprint(server.Pid, " ", function))
 		await(t, "the agent sets its breakpoint", func() bool { return slices.ContainsFunc(listThreads(server.Pid), isReady) })
