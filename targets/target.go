@@ -125,6 +125,8 @@ type Level struct {
 	Default string
 	// Parts, if set, makes the value a set: none or some of these words, joined by "+". Values is empty then.
 	Parts []string
+	// Workload is the only workload on which the Parts act. If it is empty, they act on transactions.
+	Workload string
 	// OfClients is true if only the clients and their data depend on the level, see Tunable.
 	OfClients bool
 	// Fixed is true if a hunt leaves the level alone, because another value is another system, or another question.

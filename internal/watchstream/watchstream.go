@@ -19,6 +19,7 @@ const Level = "watches"
 
 // These are the parts of the level.
 const (
+	Puts       = "puts" // always included; the value of a level that has nothing else
 	Deletes    = "deletes"
 	Txns       = "txns"
 	Compaction = "compaction"

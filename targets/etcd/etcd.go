@@ -66,10 +66,12 @@ func clientLevels(ownParts ...string) []targets.Level {
 			Values: []string{lock.NoFencing, lock.FencingToken}, OfClients: true,
 		},
 		{
-			Name: watchstream.Level, OfClients: true,
+			Name: watchstream.Level, Default: watchstream.Puts, Workload: "watch", OfClients: true,
 			Doc: "what the clients of the workload watch do besides puts: txns change several keys, progress asks for notices, " +
 				"moves resume on other members, slow watchers rest for seconds",
-			Parts: append([]string{watchstream.Deletes, watchstream.Txns, watchstream.Progress, watchstream.Moves, watchstream.Slow}, ownParts...),
+			Parts: append([]string{
+				watchstream.Puts, watchstream.Deletes, watchstream.Txns, watchstream.Progress, watchstream.Moves, watchstream.Slow,
+			}, ownParts...),
 		},
 	}
 }

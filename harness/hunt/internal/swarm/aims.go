@@ -118,7 +118,7 @@ func (d *drawing) canHaveMore(least int) bool {
 }
 
 func (t *topology) hasParts() bool {
-	return slices.ContainsFunc(t.levels, func(l targets.Level) bool { return len(l.Parts) > 0 })
+	return slices.ContainsFunc(t.levels, func(l targets.Level) bool { return len(l.Parts) > 0 && l.Workload == "" })
 }
 
 func isTransactional(w workloads.Workload) bool {

@@ -170,7 +170,8 @@ func (d *drawing) worthOf(rank int, ranks []int) float64 {
 func (d *drawing) drawClientLevels() {
 	d.drawLevels(true)
 	for _, l := range d.visit.topology.levels {
-		if len(l.Parts) > 0 && d.visit.edge == nil && isTransactional(d.workload) && d.chance(0.92) {
+		acts := l.Workload == d.workload.Name() || l.Workload == "" && isTransactional(d.workload)
+		if len(l.Parts) > 0 && d.visit.edge == nil && acts && d.chance(0.92) {
 			d.setLevel(l.Name, strings.Join(d.chooseParts(l), "+"))
 		}
 	}
