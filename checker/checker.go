@@ -94,6 +94,8 @@ type Anomaly struct {
 	Text string `json:"text"`
 	// Log has the lines of a server's log that belong to the witness.
 	Log []string `json:"log,omitempty"`
+	// SQL has the statements of the witness's transactions, if the run recorded them.
+	SQL []string `json:"sql,omitempty"`
 	// Cascade is true if the anomaly has an operation in common with an earlier
 	// anomaly. Such an anomaly may be only a consequence of the earlier one.
 	Cascade bool `json:"cascade,omitempty"`

@@ -27,6 +27,8 @@ type Image struct {
 	// the argument VERSION. Version is empty if Files cannot build other
 	// releases.
 	Version string
+	// Releases, if set, builds the releases that users choose, because Files cannot.
+	Releases *Image
 	// Asked is true if a user has chosen Version. Then Version also replaces
 	// the tag of an image that the user chose with the environment variable in
 	// Variable.
@@ -60,6 +62,9 @@ func (i Image) At(release string) Image {
 		base := i.Base.At(release)
 		i.Base = &base
 		return i
+	}
+	if i.Releases != nil {
+		return i.Releases.At(release)
 	}
 	release = strings.TrimPrefix(release, "v")
 	name := tag.ReplaceAllString(i.Ref, "")

@@ -166,6 +166,7 @@ func runChecks(
 	} else {
 		results = append(results, sick...)
 	}
+	addStatements(results, h)
 	res := reports.Summarize(results, h)
 	if o.VerdictOnly { // this figure shows whether a system that promises to keep writes has lost any
 		if r, ok, err := lostwrites.Measure(ctx, h, lostwrites.Options{Level: level(p)}); ok && err == nil {

@@ -306,6 +306,9 @@ func fillTopology(p plan.Plan, t targets.Topology) (plan.Plan, error) {
 	var names []string
 	for _, l := range t.Levels {
 		names = append(names, l.Name)
+		if l.OfVersion != nil {
+			p.Level[l.Name] = cmp.Or(l.OfVersion(p.Version), p.Level[l.Name])
+		}
 		v, ok := given[l.Name]
 		if !ok {
 			continue

@@ -57,6 +57,9 @@ func appendEDN(b []byte, e Event) ([]byte, error) {
 	if e.Err != "" {
 		b = appendEDNString(append(b, ", :error "...), e.Err)
 	}
+	if e.SQL != "" {
+		b = appendEDNString(append(b, ", :sql "...), e.SQL)
+	}
 	return append(b, "}\n"...), nil
 }
 

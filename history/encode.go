@@ -55,6 +55,10 @@ func AppendJSON(b []byte, e Event) ([]byte, error) {
 		b = append(b, `,"error":`...)
 		b = appendString(b, e.Err)
 	}
+	if e.SQL != "" {
+		b = append(b, `,"sql":`...)
+		b = appendString(b, e.SQL)
+	}
 	return append(b, '}'), nil
 }
 

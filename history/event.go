@@ -69,6 +69,8 @@ type Event struct {
 	Value json.RawMessage
 	// Err explains why a call failed, or why its outcome is unknown.
 	Err string
+	// SQL has the statements that a call sent, one in each line, if they vary in the run.
+	SQL string
 }
 
 // Asked returns the time at which the call should have started. Latencies are

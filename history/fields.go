@@ -189,6 +189,8 @@ func (d *decoder) setOther(r *record, m *member) error {
 		return checkVersion(m.value)
 	case isFinalField(m.name):
 		r.Final = string(m.value) == "true"
+	case m.name == "sql" && m.value[0] == '"':
+		r.SQL, _ = d.textOf(m, "") // the readable part is good enough for a note
 	case !m.harmless, m.name == rebalanceLog: // notes that depend on other fields are checked later
 		r.unknown = append(r.unknown, m.name, string(m.value))
 	}

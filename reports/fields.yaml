@@ -81,6 +81,7 @@ checker.Anomaly:
   lines: The line numbers of these events, if another tool wrote the file.
   text: Why the operations of the witness contradict each other.
   log: The lines of a server's log that belong to the witness.
+  sql: The statements of the witness's transactions, if the run had forms.
   cascade: True if it shares an operation with an earlier anomaly, and so may be only its consequence.
 
 plan.Leaders:

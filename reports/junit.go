@@ -89,7 +89,7 @@ func anomalyText(c checker.Result) string {
 			fmt.Fprintf(&b, " on key %s", showControls(a.Key))
 		}
 		fmt.Fprintf(&b, ":\n%s\n", showControls(a.Text))
-		for _, line := range a.Log {
+		for _, line := range slices.Concat(a.Log, a.SQL) {
 			fmt.Fprintln(&b, showControls(line))
 		}
 	}

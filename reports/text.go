@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -156,7 +157,7 @@ func writeAnomaly(b *paragraphs, title string, a checker.Anomaly) {
 		key += " (may follow from an earlier one)"
 	}
 	fmt.Fprintf(b, "\n%s: %s%s\n%s\n", title, showControls(a.Kind), key, b.wrap(showControls(a.Text), 2))
-	for _, line := range a.Log {
+	for _, line := range slices.Concat(a.Log, a.SQL) {
 		fmt.Fprintf(b, "    %s\n", showControls(line))
 	}
 	if len(a.Lines) > 0 {

@@ -95,7 +95,8 @@ func witnesses(checks []checker.Result, windows []history.Window, ops *operation
 				continue
 			}
 			w := witness{Check: c.Name, Kind: showControls(a.Kind), Key: showControls(a.Key), Text: withoutTransactions(a.Text),
-				IsCascade: a.Cascade, IsFirst: !kinds[a.Kind], Cycle: cycles[n], Log: showControls(strings.Join(a.Log, "\n"))}
+				IsCascade: a.Cascade, IsFirst: !kinds[a.Kind], Cycle: cycles[n],
+				Log: showControls(strings.Join(slices.Concat(a.Log, a.SQL), "\n"))}
 			kinds[a.Kind] = true
 			if c.Name == consistency.Linearizable {
 				w.Porcupine = porcupinePage(n)

@@ -123,6 +123,8 @@ type Level struct {
 	Values []string
 	// Default is the default value if Values is empty.
 	Default string
+	// OfVersion, if set, returns the default for a release of the servers, or "" for the usual default.
+	OfVersion func(version string) string
 	// Parts, if set, makes the value a set: none or some of these words, joined by "+". Values is empty then.
 	Parts []string
 	// Workload is the only workload on which the Parts act. If it is empty, they act on transactions.

@@ -11,6 +11,7 @@ import (
 	"github.com/capstan-dev/capstan/internal/stats"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
+	"github.com/capstan-dev/capstan/targets"
 )
 
 // Result contains the smallest plan that was found, and the conclusions from
@@ -35,6 +36,8 @@ type Result struct {
 	Run reports.Run `json:"-"`
 
 	faults []plan.Fault
+	// parts says what is left of the levels with parts, and of the settings.
+	parts []string
 	// allNeeded is false if the search ended before it had tried to leave out
 	// each fault.
 	allNeeded bool
@@ -160,6 +163,7 @@ func (r Result) Smaller() string {
 	add(a.Nodes != b.Nodes, "%d of %s", a.Nodes, humanize.Count(b.Nodes, "node"))
 	add(a.Clients != b.Clients, "%d of %s", a.Clients, humanize.Count(b.Clients, "client"))
 	add(a.Rate != b.Rate, "%g of %g operations a second", a.Rate, b.Rate)
+	parts = append(parts, r.parts...)
 	switch {
 	case parts != nil:
 		return strings.Join(parts, ", ")
@@ -167,4 +171,18 @@ func (r Result) Smaller() string {
 		return "Nothing is left out so far"
 	}
 	return "Nothing could be left out"
+}
+
+// describeParts says what the best plan has kept of the parts of levels and of the settings, if it has left out some.
+func (s *search) describeParts(before candidate) (all []string) {
+	for _, level := range s.sets {
+		was, now := targets.SplitParts(before.Level[level]), targets.SplitParts(s.best.Level[level])
+		if len(now) < len(was) {
+			all = append(all, strings.TrimSuffix(fmt.Sprintf("%d of %d %s (%s)", len(now), len(was), level, strings.Join(now, "+")), " ()"))
+		}
+	}
+	if len(s.best.Set) < len(before.Set) {
+		all = append(all, fmt.Sprintf("%d of %s", len(s.best.Set), humanize.Count(len(before.Set), "setting")))
+	}
+	return all
 }

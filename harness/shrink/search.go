@@ -1,6 +1,7 @@
 package shrink
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
+	"github.com/capstan-dev/capstan/targets"
 )
 
 // candidate is a plan that may become the next, smaller plan. The faults of a
@@ -25,6 +27,9 @@ type candidate struct {
 type search struct {
 	kinds []nemesis.Kind
 	best  candidate
+	// sets names the levels that have parts, and thresholds is targets.Topology.Thresholds.
+	sets       []string
+	thresholds map[string][]string
 	// testPlan returns whether a plan shows the anomaly, after one or more
 	// runs. `known` is the first witness of a run. After several runs, `known`
 	// is the witness that took longest.
@@ -60,6 +65,7 @@ func (s *search) run() {
 	s.dropFaults()
 	s.allNeeded = s.needsAll()
 	s.endAtWitness()
+	s.dropParts()
 	for i := range s.best.faults {
 		s.shortenFault(i)
 		s.closeGap(i)
@@ -142,22 +148,59 @@ func (c candidate) movedEarlier(by time.Duration) candidate {
 	return c
 }
 
-// dropFaults removes faults until the anomaly needs every remaining fault
-// (Zeller's delta debugging).
+// dropFaults removes faults until the anomaly needs every remaining fault.
 func (s *search) dropFaults() {
-	if len(s.best.faults) == 0 || s.tryFaults(nil) {
+	reduce(s.best.faults, func(a, b history.Window) bool { return a.ID == b.ID }, s.tryFaults)
+}
+
+// dropParts removes the parts of levels, like forms of statements, and the settings that the anomaly does not need.
+func (s *search) dropParts() {
+	same := func(a, b string) bool { return a == b }
+	for _, level := range s.sets {
+		reduce(targets.SplitParts(s.best.Level[level]), same, func(parts []string) bool {
+			c := s.best
+			c.Level = maps.Clone(c.Level)
+			c.Level[level] = strings.Join(parts, "+")
+			return s.tryPlan(c)
+		})
+	}
+	reduce(s.drawnSettings(), same, func(names []string) bool {
+		c := s.best
+		c.Set = maps.Clone(c.Set)
+		maps.DeleteFunc(c.Set, func(name, _ string) bool { return s.isThreshold(name) && !slices.Contains(names, name) })
+		return s.tryPlan(c)
+	})
+}
+
+// drawnSettings returns the settings of the best plan that a hunt may have drawn. The others are the user's configuration.
+func (s *search) drawnSettings() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.best.Set)), func(name string) bool { return !s.isThreshold(name) })
+}
+
+func (s *search) isThreshold(name string) bool {
+	return slices.Contains(s.thresholds[name], s.best.Set[name])
+}
+
+// reduce tries smaller parts of a list, until each remaining element is needed (Zeller's delta debugging).
+func reduce[T any](all []T, same func(a, b T) bool, suffices func([]T) bool) {
+	if len(all) == 0 || suffices(nil) {
 		return
 	}
-	for parts := 2; len(s.best.faults) > 1; {
-		all := s.best.faults
+	alone := func(chunk []T) bool {
+		if !suffices(chunk) {
+			return false
+		}
+		all = chunk
+		return true
+	}
+	without := func(chunk []T) bool {
+		return alone(slices.DeleteFunc(slices.Clone(all), func(a T) bool {
+			return slices.ContainsFunc(chunk, func(b T) bool { return same(a, b) })
+		}))
+	}
+	for parts := 2; len(all) > 1; {
 		chunks := slices.Collect(slices.Chunk(all, (len(all)+parts-1)/parts))
 		slices.Reverse(chunks)
-		alone := func(chunk []history.Window) bool { return s.tryFaults(chunk) }
-		without := func(chunk []history.Window) bool {
-			return s.tryFaults(slices.DeleteFunc(slices.Clone(all), func(w history.Window) bool {
-				return slices.ContainsFunc(chunk, func(x history.Window) bool { return x.ID == w.ID })
-			}))
-		}
 		switch {
 		case slices.ContainsFunc(chunks, alone):
 			parts = 2

@@ -3,6 +3,7 @@ package shrink
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -97,4 +98,19 @@ func example(faults int, shows func(plan.Plan) (time.Duration, bool)) *search {
 		c.faults = append(c.faults, w)
 	}
 	return &search{kinds: parts.Faults(), best: c, tried: map[string]state{}, tolerance: 2, seeds: 1, otherSeeds: 1, testPlan: answer, isOver: func() bool { return false }}
+}
+
+func TestDropsPartsAndThresholds(t *testing.T) {
+	s := example(0, func(p plan.Plan) (time.Duration, bool) {
+		forms := p.Level["forms"]
+		return 0, strings.Contains(forms, "merge") && strings.Contains(forms, "pause") && p.Set["needed"] != ""
+	})
+	s.sets, s.thresholds = []string{"forms"}, map[string][]string{"needed": {"1"}, "drawn": {"2"}}
+	s.best.Level = map[string]string{"forms": "gin+merge+scan+retry+pause"}
+	s.best.Set = map[string]string{"needed": "1", "drawn": "2", "users": "3"}
+	before := s.best
+	s.run()
+	if got, want := strings.Join(s.describeParts(before), ", "), "2 of 5 forms (merge+pause), 2 of 3 settings"; got != want {
+		t.Errorf("got %s, with the settings %v; want %s", got, s.best.Set, want)
+	}
 }

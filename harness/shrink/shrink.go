@@ -77,6 +77,7 @@ func Run(ctx context.Context, catalog harness.Catalog, first reports.Run, o Opti
 	s.run()
 	r = Result{Anomaly: want, Before: sizeOf(begin), After: sizeOf(s.best), Exact: p.exact, faults: s.best.Faults, allNeeded: s.allNeeded}
 	r.Matters, r.Rest = r.explainFaults(begin, s.best)
+	r.parts = s.describeParts(begin)
 	p.stopAfter(o.Budget - time.Since(began))
 	r.Replays = p.measureRate(s.best.Plan)
 	r.Runs = p.runs
@@ -112,6 +113,15 @@ func newSearch(ctx context.Context, catalog harness.Catalog, first reports.Run, 
 	if p.exact {
 		s.tolerance, s.margin, s.shortEnough, s.otherSeeds = 1.5, 0, 0, replays
 	}
+	if resolved, err := catalog.Resolve(first.Plan); err == nil { // otherwise the first run reports the error
+		s.thresholds = resolved.Topology.Thresholds
+		for _, l := range resolved.Topology.Levels {
+			if len(l.Parts) > 0 {
+				s.sets = append(s.sets, l.Name)
+			}
+		}
+	}
+	p.sets = s.sets
 	s.known, _ = want.shownBy(first)
 	return p, s, nil
 }
@@ -168,6 +178,7 @@ type planRunner struct {
 	catalog   harness.Catalog
 	want      Anomaly
 	exact     bool
+	sets      []string // as in search
 	// expectedRate is the share of runs in which a plan must show the anomaly.
 	expectedRate float64
 
@@ -338,8 +349,14 @@ func (p *planRunner) reportPlan(smaller plan.Plan, found state, runs stats.Share
 	if !p.exact && found != noAnswer {
 		what += fmt.Sprintf(" (%d of %s)", runs.N, humanize.Count(runs.All, "run"))
 	}
-	p.Say(fmt.Sprintf("%s, %v, %s, %s, %g operations/s: %s", humanize.Count(len(smaller.Faults), "fault"), smaller.TimeLimit,
-		humanize.Count(smaller.Nodes, "node"), humanize.Count(smaller.Concurrency, "client"), smaller.Rate, what))
+	var sets string
+	for _, level := range p.sets {
+		if value := smaller.Level[level]; value != "" {
+			sets += ", " + level + "=" + value
+		}
+	}
+	p.Say(fmt.Sprintf("%s, %v, %s, %s, %g operations/s%s: %s", humanize.Count(len(smaller.Faults), "fault"), smaller.TimeLimit,
+		humanize.Count(smaller.Nodes, "node"), humanize.Count(smaller.Concurrency, "client"), smaller.Rate, sets, what))
 }
 
 // measureRate measures how often a plan shows the anomaly. In the simulator, a plan with the same

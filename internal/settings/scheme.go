@@ -261,3 +261,17 @@ func (c Scheme) Choose(r Request, image List, levels map[string]string) (List, m
 	}
 	return chosen.With(image...).With(given...), levels, errors.Join(err1, err2)
 }
+
+// Relevel returns the chosen settings after the clients have changed a level that they apply to their sessions.
+func (c Scheme) Relevel(chosen List, level, value string) List {
+	for _, l := range c.Levels {
+		if l.Name != level || !l.InSession {
+			continue
+		}
+		for _, s := range l.Sets(value) {
+			s.implied = true
+			chosen = chosen.With(s)
+		}
+	}
+	return chosen
+}

@@ -53,7 +53,9 @@ func dialectOf(server string) dialect {
 
 func ofMariaDB() dialect {
 	return dialect{
-		image:             docker.Image{Ref: "mariadb:11.8", Variable: "CAPSTAN_MARIADB_IMAGE", Name: "capstan-mariadb", Files: imageFolder()},
+		image: docker.Image{
+			Ref: "mariadb:11.8", Variable: "CAPSTAN_MARIADB_IMAGE", Name: "capstan-mariadb", Files: imageFolder(), Version: "10.11",
+		},
 		tuning:            []string{"innodb_log_file_size=32M"},
 		replicationTuning: []string{"sync_binlog=1", "gtid_strict_mode=1", "slave_net_timeout=4"},
 		replication:       []string{"--log-bin=binlog", "--log-slave-updates=1", "--relay-log=relay"},

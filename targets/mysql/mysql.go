@@ -6,6 +6,9 @@
 package mysql
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/internal/failover"
 	"github.com/capstan-dev/capstan/targets/internal/myclient"
@@ -48,7 +51,7 @@ func (Target) Topologies() []targets.Topology {
 	many := append(targets.NetworkFaults(), targets.ContainerFaults()...)
 	many = append(many, "remove", "replace", "upgrade")
 	replicated := append(many[:len(many):len(many)], "transfer")
-	return []targets.Topology{
+	all := []targets.Topology{
 		{
 			Name: async, Doc: "a primary with asynchronous replicas",
 			Nodes: 3, Min: 2, Max: 6, Faults: replicated, Conn: (*Conn)(nil), Claims: claims, Settings: scheme,
@@ -73,8 +76,16 @@ func (Target) Topologies() []targets.Topology {
 			Levels: levels(server()),
 		},
 		targets.External(myclient.Form().Example, 9, (*Conn)(nil),
-			append([]targets.Level{myclient.Reads(), myclient.Isolation(), syncWait().Optional()}, sqltables.Levels()...)...),
+			append([]targets.Level{myclient.Reads(), myclient.Isolation(), syncWait().Optional()}, tableLevels()...)...),
 	}
+	for i := range all {
+		t := &all[i]
+		t.Maintenance = slices.Sorted(maps.Keys(tasks(t.External)))
+		if !t.External {
+			t.Thresholds = thresholds()
+		}
+	}
+	return all
 }
 
 // levels returns the levels of one topology together with the
@@ -86,13 +97,15 @@ func levels(own ...targets.Level) []targets.Level {
 			Values: []string{"1", "0", "2"},
 		},
 	)
-	return append(all, sqltables.Levels()...)
+	return append(all, tableLevels()...)
 }
+
+func tableLevels() []targets.Level { return append(sqltables.Levels(), myclient.Forms().Level()) }
 
 func server() targets.Level {
 	return targets.Level{
-		Name: levelServer, Doc: "which server to use",
-		Values: []string{mariaDB, mySQL},
+		Name: levelServer, Doc: "which server to use; by default the one that has the release of --version",
+		Values: []string{mariaDB, mySQL}, OfVersion: serverOf,
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capstan-dev/capstan/targets/deploy"
 	"github.com/capstan-dev/capstan/targets/internal/myclient"
+	"github.com/capstan-dev/capstan/targets/internal/sqltables"
 )
 
 // Ready implements targets.System. Ready waits until every node answers and has
@@ -18,6 +19,38 @@ import (
 // nodes must be synced members instead. Ready creates missing tables. If a node
 // does not follow the primary, Ready changes this, even for a former primary.
 func (s *system) Ready(ctx context.Context) error {
+	if err := s.await(ctx); err != nil || s.prepared || s.Spec.Levels[sqltables.LevelForms] == "" {
+		return err
+	}
+	if err := s.prepareForms(ctx); err != nil {
+		return err
+	}
+	s.prepared = true
+	return s.await(ctx)
+}
+
+func (s *system) prepareForms(ctx context.Context) error {
+	node, err := s.findWriter(ctx, "")
+	if err != nil {
+		return err
+	}
+	c, err := s.Open(ctx, node, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.(*Conn).PrepareForms(ctx), c.Close())
+}
+
+// findWriter returns a node that accepts writes, if possible the preferred one.
+func (s *system) findWriter(ctx context.Context, preferred string) (string, error) {
+	all, err := s.primaries(ctx)
+	if len(all) == 0 {
+		return "", errors.Join(errors.New("no node that accepts writes answers"), err)
+	}
+	return all[max(slices.Index(all, preferred), 0)], nil
+}
+
+func (s *system) await(ctx context.Context) error {
 	if s.Spec.Topology == galera {
 		return s.Await(ctx, s.checkGalera)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/deploy"
-	"github.com/capstan-dev/capstan/targets/internal/releases"
+	"github.com/capstan-dev/capstan/targets/internal/myclient"
 )
 
 const port = 3306
@@ -51,16 +51,26 @@ type system struct {
 	// another node becomes primary, data that this node does not have is
 	// discarded.
 	primary *deploy.Primary
+	// prepared is true after the tables were prepared for the forms of the run.
+	prepared bool
 }
 
 var (
-	_ targets.Reusable  = (*system)(nil)
+	_ targets.Tunable   = (*system)(nil)
 	_ targets.Endpoints = (*system)(nil)
 )
 
 // Fresh implements targets.Reusable.
 func (s *system) Fresh() targets.System {
-	return &system{Deployment: s.Deployment, dialect: s.dialect, database: deploy.PlaceName(), primary: s.primary}
+	next := &system{Deployment: s.Deployment, dialect: s.dialect, database: deploy.PlaceName(), primary: s.primary}
+	s.Cluster().Maintenance = next.maintenance()
+	return next
+}
+
+// FreshAt implements targets.Tunable.
+func (s *system) FreshAt(at map[string]string) targets.System {
+	s.SetClientLevels(levels(myclient.Reads()), at)
+	return s.Fresh()
 }
 
 // Start implements targets.Target.
@@ -72,7 +82,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 		return join(spec)
 	}
 	name := dialectName(spec)
-	if err := releases.Check(spec, name, leastRelease[name], "its programs or settings have other names"); err != nil {
+	if err := checkRelease(spec); err != nil {
 		return nil, err
 	}
 	s := &system{dialect: dialectOf(spec.Levels[levelServer]), database: "capstan", primary: deploy.NewPrimary("n1")}
@@ -87,6 +97,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	s.Deployment = d
 	if err == nil {
 		s.Cluster().Members = s.members()
+		s.Cluster().Maintenance = s.maintenance()
 		s.Cluster().Primaries = s.primaries
 		if spec.Topology == galera {
 			s.Cluster().Primaries = nil
@@ -95,9 +106,6 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	}
 	return s, err
 }
-
-// leastRelease contains the oldest release of each server that capstan can run.
-var leastRelease = map[string]string{mariaDB: "10.5", mySQL: "8.0.26"}
 
 func dialectName(spec targets.Spec) string {
 	if spec.Levels[levelServer] == mySQL {

@@ -31,7 +31,8 @@ func dialects() map[string]*dialect {
 	return map[string]*dialect{
 		"postgres": {
 			conn: (*pgclient.Conn)(nil), open: openPostgresTables,
-			levels: append(sqltables.Levels(), pgclient.Isolation(), pgclient.Reads(pgclient.ReadPrimary, pgclient.ReadReplica)),
+			levels: append(sqltables.Levels(), pgclient.Forms().Portable().Level(),
+				pgclient.Isolation(), pgclient.Reads(pgclient.ReadPrimary, pgclient.ReadReplica)),
 			statements: func(schema string) ([]string, string, string) {
 				use, create := "SET search_path = "+schema+";", []string{"CREATE SCHEMA IF NOT EXISTS " + schema}
 				for line := range strings.Lines(strings.TrimSpace(pgclient.MakeTables)) { // some servers allow only one change in a transaction
@@ -42,7 +43,7 @@ func dialects() map[string]*dialect {
 		},
 		"mysql": {
 			conn: (*myclient.Conn)(nil), open: openMySQLTables,
-			levels: append(sqltables.Levels(), myclient.Isolation(), myclient.Reads()),
+			levels: append(sqltables.Levels(), myclient.Forms().Portable().Level(), myclient.Isolation(), myclient.Reads()),
 			statements: func(schema string) ([]string, string, string) {
 				return myclient.MakeTables(schema), myclient.HasTables(schema), "DROP DATABASE IF EXISTS " + schema
 			},
@@ -154,5 +155,5 @@ func (c *clients) awaitTables(ctx context.Context, nodes []string) error {
 		return fmt.Errorf("try a session before the run: %s: %w", nodes[0], err)
 	}
 	c.probed = true
-	return conn.Close()
+	return errors.Join(conn.(interface{ PrepareForms(context.Context) error }).PrepareForms(ctx), conn.Close())
 }

@@ -25,7 +25,7 @@ conninfo="host=$PRIMARY port=5432 user=postgres dbname=postgres application_name
 conninfo=$(echo $conninfo)
 
 make_primary() {
-	initdb -D "$data.new" -U postgres --auth=trust --no-sync -E UTF8 --locale=C.UTF-8 >/dev/null
+	initdb -D "$data.new" -U postgres --auth=trust -N -E UTF8 --locale=C.UTF-8 >/dev/null
 	[ -n "${KEEP_SAMPLE:-}" ] || : >"$data.new/postgresql.conf"
 	echo "include '/capstan-settings'" >>"$data.new/postgresql.conf"
 	# No passwords are needed, because clients can only reach the ports from the

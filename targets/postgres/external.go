@@ -50,7 +50,7 @@ func join(spec targets.Spec) (targets.System, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Cluster().Primaries = s.primaries
+	s.Cluster().Primaries, s.Cluster().Maintenance = s.primaries, s.maintenance()
 	return s, nil
 }
 

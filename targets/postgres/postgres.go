@@ -6,6 +6,9 @@
 package postgres
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/internal/failover"
 	"github.com/capstan-dev/capstan/targets/internal/pgclient"
@@ -38,7 +41,7 @@ const (
 func (Target) Topologies() []targets.Topology {
 	faults := append(targets.NetworkFaults(), targets.ContainerFaults()...)
 	faults = append(faults, "remove", "replace", "upgrade", "transfer")
-	return []targets.Topology{
+	all := []targets.Topology{
 		{
 			Name: "async", Doc: "a primary with asynchronous streaming standbys",
 			Nodes: 3, Min: 2, Max: 8, Faults: faults, Conn: (*Conn)(nil), Claims: claims, Settings: scheme,
@@ -59,12 +62,20 @@ func (Target) Topologies() []targets.Topology {
 		},
 		targets.External(form().Example, 9, (*Conn)(nil), levels(pgclient.Reads(readPrimary, readReplica), commit().Optional())...),
 	}
+	for i := range all {
+		t := &all[i]
+		t.Maintenance = slices.Sorted(maps.Keys(tasks(t.External)))
+		if !t.External {
+			t.Thresholds = thresholds()
+		}
+	}
+	return all
 }
 
 // levels returns the levels of one topology, and the levels of
 // transactions.
 func levels(own ...targets.Level) []targets.Level {
-	return append(append(own, pgclient.Isolation()), sqltables.Levels()...)
+	return append(append(own, pgclient.Isolation()), append(sqltables.Levels(), pgclient.Forms().Level())...)
 }
 
 func commit() targets.Level {

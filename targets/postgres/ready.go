@@ -9,6 +9,7 @@ import (
 
 	"github.com/capstan-dev/capstan/targets/deploy"
 	"github.com/capstan-dev/capstan/targets/internal/pgclient"
+	"github.com/capstan-dev/capstan/targets/internal/sqltables"
 )
 
 // Ready implements targets.System. Ready waits until every node answers a query
@@ -17,6 +18,37 @@ import (
 // Ready creates missing tables. After a transfer of the primary's role, Ready
 // also restarts nodes that no longer follow the primary.
 func (s *system) Ready(ctx context.Context) error {
+	if err := s.await(ctx); err != nil || s.prepared || s.Spec.Levels[sqltables.LevelForms] == "" {
+		return err
+	}
+	if err := s.prepareForms(ctx); err != nil {
+		return err
+	}
+	s.prepared = true
+	return s.await(ctx)
+}
+
+func (s *system) prepareForms(ctx context.Context) error {
+	primary, err := s.findPrimary(ctx)
+	if err != nil {
+		return err
+	}
+	c, err := s.Open(ctx, primary, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.(*Conn).PrepareForms(ctx), c.Close())
+}
+
+func (s *system) findPrimary(ctx context.Context) (string, error) {
+	all, err := s.primaries(ctx)
+	if len(all) == 0 {
+		return "", errors.Join(errors.New("no primary answers"), err)
+	}
+	return all[0], nil
+}
+
+func (s *system) await(ctx context.Context) error {
 	if s.Spec.Topology == patroni {
 		return s.Await(ctx, s.checkPatroni)
 	}
@@ -65,7 +97,11 @@ func (s *system) checkStreams(ctx context.Context, primary string, names []strin
 // logs its running transactions again.
 func (s *system) askPrimary(ctx context.Context, node string, standbys int) (lsn string, streaming []string, err error) {
 	err = s.withSession(ctx, node, func(ctx context.Context, c *pgclient.Session) error {
-		row, err := c.Row(ctx, `SELECT current_setting('server_version'), pg_current_wal_lsn(),
+		position := "pg_current_wal_lsn()"
+		if standbys == 0 { // old releases have another name for it
+			position = "''"
+		}
+		row, err := c.Row(ctx, `SELECT current_setting('server_version'), `+position+`,
 			(SELECT coalesce(string_agg(application_name, ','), '') FROM pg_stat_replication WHERE state = 'streaming' AND application_name <> 'pg_basebackup'),
 			`+pgclient.HasTables+`, current_setting('default_transaction_read_only')`)
 		if err != nil {

@@ -36,8 +36,8 @@ func scheme(spec targets.Spec) settings.Scheme {
 		Tuning: settings.Pairs(
 			"max_wal_senders=16", "max_replication_slots=16", "max_connections=300", "shared_buffers=32MB", "lc_messages=C",
 			"wal_level=replica", "hot_standby=on",
-			// The server must detect deadlocks before clients give up.
-			"deadlock_timeout=200ms",
+			// Transactions on a few keys often deadlock, and soon all clients wait until the server looks.
+			"deadlock_timeout=10ms",
 			// With these settings, a server notices a cut, and uses a healed link again, within seconds.
 			"wal_sender_timeout=5s", "wal_receiver_timeout=5s", "wal_retrieve_retry_interval=500ms",
 			"wal_receiver_status_interval=1s", "tcp_user_timeout=5s",
@@ -47,6 +47,9 @@ func scheme(spec targets.Spec) settings.Scheme {
 		Levels: []settings.Level{settings.Direct(levelCommit, levelCommit, commit().Values...), isolation},
 		Adapt:  func(s settings.Setting) (string, string) { return adapt(spec, s) },
 		Check:  func(s settings.Setting) error { return checkStandbys(spec, s) },
+	}
+	if checkStandbyRelease(spec) != nil { // it would refuse to start with a name that it does not know
+		c.Tuning = c.Tuning.Where(func(s settings.Setting) bool { return s.Name != "tcp_user_timeout" })
 	}
 	switch spec.Topology {
 	case "sync":

@@ -10,6 +10,8 @@ import (
 	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/deploy"
+	"github.com/capstan-dev/capstan/targets/internal/packaged"
+	"github.com/capstan-dev/capstan/targets/internal/pgclient"
 	"github.com/capstan-dev/capstan/targets/internal/releases"
 )
 
@@ -29,8 +31,15 @@ func folder(name string) fs.FS {
 	return files
 }
 
+// image has Debian's only release of PostgreSQL. The others come from conda-forge.
 func image() docker.Image {
-	return docker.Image{Ref: "postgres:17", Variable: "CAPSTAN_POSTGRES_IMAGE", Name: "capstan-postgres", Files: folder("image")}
+	official := docker.Image{Ref: "postgres:17", Variable: "CAPSTAN_POSTGRES_IMAGE", Name: "capstan-postgres", Files: folder("image")}
+	others := packaged.Conda(official, "postgresql", "17",
+		"RUN useradd --system --home-dir /var/lib/postgresql --create-home postgres",
+		"RUN install -d -o postgres -g postgres -m 1777 /var/lib/postgresql/data",
+		"ENV PGDATA=/var/lib/postgresql/data")
+	official.Releases = &others
+	return official
 }
 
 // Images implements targets.Images.
@@ -44,7 +53,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	if spec.Topology == external {
 		return join(spec)
 	}
-	if err := releases.Check(spec, "postgres", "12", "its standbys are configured in another way"); err != nil {
+	if err := checkRelease(spec); err != nil {
 		return nil, err
 	}
 	s := &system{primary: deploy.NewPrimary("n1"), missing: map[string]time.Time{}}
@@ -56,8 +65,23 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	if err == nil {
 		s.Cluster().Primaries = s.primaries
 		s.Cluster().Members = s.members()
+		s.Cluster().Maintenance = s.maintenance()
 	}
 	return s, err
+}
+
+func checkRelease(spec targets.Spec) error {
+	if err := releases.Check(spec, "postgres", "9.6", "it lacks functions that capstan's clients call"); err != nil {
+		return err
+	}
+	if err := checkStandbyRelease(spec); err != nil && spec.Topology != "single" {
+		return &targets.LacksError{Field: "target", Values: []string{"postgres/" + spec.Topology}, Why: err.Error() + ", or postgres/single"}
+	}
+	return nil
+}
+
+func checkStandbyRelease(spec targets.Spec) error {
+	return releases.Check(spec, "postgres", "12", "its standbys are configured in another way")
 }
 
 // config describes how the topology runs in containers.
@@ -84,6 +108,8 @@ type system struct {
 
 	primary *deploy.Primary // nil for Patroni
 	schema  string          // the schema of the run; empty if the run has the whole system to itself
+	// prepared is true after the tables were prepared for the forms of the run.
+	prepared bool
 
 	mu sync.Mutex
 	// For each node that does not stream from the primary, the field `missing`
@@ -91,11 +117,19 @@ type system struct {
 	missing map[string]time.Time
 }
 
-var _ targets.Reusable = (*system)(nil)
+var _ targets.Tunable = (*system)(nil)
 
 // Fresh implements targets.Reusable.
 func (s *system) Fresh() targets.System {
-	return &system{Deployment: s.Deployment, primary: s.primary, schema: deploy.PlaceName(), missing: map[string]time.Time{}}
+	next := &system{Deployment: s.Deployment, primary: s.primary, schema: deploy.PlaceName(), missing: map[string]time.Time{}}
+	s.Cluster().Maintenance = next.maintenance()
+	return next
+}
+
+// FreshAt implements targets.Tunable.
+func (s *system) FreshAt(at map[string]string) targets.System {
+	s.SetClientLevels(levels(pgclient.Reads()), at)
+	return s.Fresh()
 }
 
 func nodes(spec targets.Spec, image docker.ImageFacts) []docker.NodeSpec {

@@ -43,7 +43,7 @@ func (l *Loop) performCall(ctx context.Context, c *call) {
 		if err != nil {
 			// Nothing was sent: the call certainly did not happen.
 			l.begin(c, c.began)
-			l.completeCall(c, history.Fail, c.op.Value, err)
+			l.completeCall(c, history.Fail, c.op.Value, "", err)
 			// A node that refuses connections would otherwise be asked
 			// thousands of times a second.
 			_ = l.Runtime.Sleep(ctx, min(100*time.Millisecond, l.OpTimeout)) // waking up early does no harm
@@ -63,7 +63,7 @@ func (l *Loop) performCall(ctx context.Context, c *call) {
 	if value == nil || kind == history.Info {
 		value = c.op.Value
 	}
-	ours := l.completeCall(c, kind, value, err)
+	ours := l.completeCall(c, kind, value, c.client.Sent(), err)
 	if c.refusing && kind == history.Fail {
 		_ = l.Runtime.Sleep(ctx, min(l.Rest, l.OpTimeout)) // waking up early does no harm
 	}
@@ -106,7 +106,7 @@ func (l *Loop) begin(c *call, at time.Duration) bool {
 
 // completeCall records how the call ended, unless the loop has already recorded
 // it.
-func (l *Loop) completeCall(c *call, kind history.Kind, value json.RawMessage, err error) bool {
+func (l *Loop) completeCall(c *call, kind history.Kind, value json.RawMessage, sql string, err error) bool {
 	at := l.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -115,7 +115,7 @@ func (l *Loop) completeCall(c *call, kind history.Kind, value json.RawMessage, e
 	}
 	c.completed = true
 	c.end = c.event(at, kind)
-	c.end.Value = value
+	c.end.Value, c.end.SQL = value, sql
 	if err != nil {
 		c.end.Explain(err)
 	}

@@ -65,3 +65,11 @@ func (c *Conn) Close() error { return c.conn.Close() }
 func (c *Conn) closeLater(rt cluster.Runtime) {
 	rt.Go(func() { _ = c.conn.Close() }) // nothing to be done about an error
 }
+
+// Sent returns the statements of the last call, if the connection records them.
+func (c *Conn) Sent() string {
+	if s, ok := c.conn.(interface{ Sent() string }); ok {
+		return s.Sent()
+	}
+	return ""
+}

@@ -50,6 +50,7 @@ type remoteAnswer struct {
 	Conn   int64 `json:",omitempty"`
 	Value  []byte
 	Err    *remoteError `json:",omitempty"`
+	SQL    string       `json:",omitempty"`
 	Broken bool         `json:",omitempty"`
 }
 
@@ -147,6 +148,7 @@ func (o otherPods) share(s load.Setup, addresses func() map[string]netip.Addr) l
 type remoteConn struct {
 	pod    *agent.Pipe
 	id     int64
+	sent   string
 	broken bool
 }
 
@@ -172,9 +174,11 @@ func (c *remoteConn) ask(ctx context.Context, verb string, call remoteCall) (ans
 // Invoke implements workloads.Client.
 func (c *remoteConn) Invoke(ctx context.Context, op gen.Op) (json.RawMessage, error) {
 	answer, err := c.ask(ctx, verbInvoke, remoteCall{F: op.F, Value: op.Value})
-	c.broken = answer.Broken
+	c.broken, c.sent = answer.Broken, answer.SQL
 	return answer.Value, err
 }
+
+func (c *remoteConn) Sent() string { return c.sent }
 
 func (c *remoteConn) Closed() bool { return c.broken }
 
@@ -253,7 +257,7 @@ func (s *callServer) invoke(ctx context.Context, c remoteCall) (remoteAnswer, er
 	cl := s.clients[c.Conn]
 	s.mu.Unlock()
 	value, err := cl.Invoke(ctx, gen.Op{F: c.F, Value: c.Value})
-	return remoteAnswer{Value: value, Err: toRemote(err), Broken: cl.IsBroken()}, nil
+	return remoteAnswer{Value: value, Err: toRemote(err), SQL: cl.Sent(), Broken: cl.IsBroken()}, nil
 }
 
 func (s *callServer) close(_ context.Context, c remoteCall) (remoteAnswer, error) {

@@ -45,7 +45,9 @@ func NewConn(ctx context.Context, s *Session, node string, levels map[string]str
 		return nil, errors.Join(fmt.Errorf("set the session's levels: %w", err), s.Close())
 	}
 	c := &Conn{s: s, node: node, levels: levels, replica: replica}
-	c.Client = sqltables.New(sqltables.Session{Transact: c.transact, Query: s.queryRows, Change: s.executeWrite}, statements(), levels)
+	c.Client = sqltables.New(sqltables.Session{
+		Transact: c.transact, Query: s.queryRows, Change: s.executeWrite, Alone: c.alone, Lacks: lacks,
+	}, statements(), levels)
 	return c, nil
 }
 

@@ -34,7 +34,7 @@ func MakeTables(database string) []string {
 
 // HasTables returns a query whose result is 1 if a database has all tables, and otherwise 0.
 func HasTables(database string) string {
-	return "SELECT COUNT(*) = " + strconv.Itoa(len(tables)) + " FROM information_schema.tables WHERE table_schema = '" + database + "'"
+	return "SELECT COUNT(*) >= " + strconv.Itoa(len(tables)) + " FROM information_schema.tables WHERE table_schema = '" + database + "'"
 }
 
 // These are the names of the levels that a Conn follows, besides those of sqltables.
@@ -50,7 +50,7 @@ const (
 func Isolation() targets.Level {
 	return targets.Level{
 		Name: LevelIsolation, Doc: "the isolation level of transactions",
-		Values: []string{"repeatable-read", "read-uncommitted", "read-committed", "serializable"},
+		Values: []string{"repeatable-read", "read-uncommitted", "read-committed", "serializable"}, OfClients: true,
 	}
 }
 
@@ -58,6 +58,6 @@ func Isolation() targets.Level {
 func Reads() targets.Level {
 	return targets.Level{
 		Name: LevelRead, Doc: "primary: a replica refuses reads; replica: every node answers from its own copy",
-		Values: []string{ReadPrimary, ReadReplica},
+		Values: []string{ReadPrimary, ReadReplica}, OfClients: true,
 	}
 }

@@ -20,6 +20,7 @@ var (
 // statements returns the SQL dialect of MariaDB and MySQL.
 func statements() sqltables.Dialect {
 	return sqltables.Dialect{
+		Forms:    Forms(),
 		Half:     "SELECT balance FROM accounts WHERE MOD(id, 2) = $1 ORDER BY id",
 		Count:    "INSERT INTO monotonic VALUES ($1, $2) ON DUPLICATE KEY UPDATE v = VALUES(v)",
 		NextRow:  "INSERT INTO list_rows (pk, sk, nk, i, v) SELECT $1, $1, $1, COALESCE(MAX(i), 0) + 1, $2 FROM list_rows",

@@ -36,7 +36,9 @@ func NewConn(ctx context.Context, s *Session, node string, levels map[string]str
 		return nil, errors.Join(err, s.Close(ctx))
 	}
 	c := &Conn{s: s, node: node, levels: levels, role: r}
-	c.Client = sqltables.New(sqltables.Session{Transact: c.transact, Query: s.query, Change: s.executeWrite}, dialect(), levels)
+	c.Client = sqltables.New(sqltables.Session{
+		Transact: c.transact, Query: s.query, Change: s.executeWrite, Alone: c.alone, Steer: s.steer, Lacks: s.lacks,
+	}, dialect(), levels)
 	return c, nil
 }
 

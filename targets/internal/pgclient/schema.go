@@ -42,7 +42,7 @@ const (
 func Reads(values ...string) targets.Level {
 	return targets.Level{
 		Name: LevelRead, Doc: "primary: a standby refuses reads; replica: every node answers from its own copy",
-		Values: values,
+		Values: values, OfClients: true,
 	}
 }
 
@@ -53,6 +53,6 @@ func Reads(values ...string) targets.Level {
 func Isolation() targets.Level {
 	return targets.Level{
 		Name: LevelIsolation, Doc: "the isolation level of transactions; a standby supports at most repeatable-read",
-		Values: []string{"read-committed", "repeatable-read", "serializable"},
+		Values: []string{"read-committed", "repeatable-read", "serializable"}, OfClients: true,
 	}
 }

@@ -101,13 +101,17 @@ func (s *Session) execute(ctx context.Context, sql string, args ...any) *pgconn.
 // query returns the rows of a statement as text.
 func (s *Session) query(ctx context.Context, sql string, args ...any) ([][]string, error) {
 	r := s.execute(ctx, sql, args...)
+	return textRows(r), r.Err
+}
+
+func textRows(r *pgconn.Result) [][]string {
 	rows := make([][]string, len(r.Rows))
 	for i, row := range r.Rows {
 		for _, col := range row {
 			rows[i] = append(rows[i], string(col))
 		}
 	}
-	return rows, r.Err
+	return rows
 }
 
 // Row returns the only row of a statement.
@@ -149,13 +153,18 @@ func (s *Session) Script(ctx context.Context, sql string) ([]*pgconn.Result, err
 // IsClosed returns true if the connection is broken.
 func (s *Session) IsClosed() bool { return s.wire.Closed() || s.PgConn.IsClosed() }
 
+var errWarning = errors.New("warning from the server")
+
 // checkWarnings returns an error if the server sent a warning during a write.
 // If the wait for the synchronous standbys is cancelled, a commit succeeds with
 // a warning, although the commit is only on the primary.
 func checkWarnings(warnings []*pgconn.Notice) error {
 	var errs []error
 	for _, w := range warnings {
-		errs = append(errs, fmt.Errorf("warning from the server: %s (%s) %s", w.Message, w.Code, w.Detail))
+		errs = append(errs, fmt.Errorf("%w: %s (%s) %s", errWarning, w.Message, w.Code, w.Detail))
 	}
 	return errors.Join(errs...)
 }
+
+// Run executes a statement whose rows and warnings do not matter.
+func (s *Session) Run(ctx context.Context, sql string) error { return s.execute(ctx, sql).Err }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/capstan-dev/capstan/targets"
+	"github.com/capstan-dev/capstan/targets/internal/sqltables"
 )
 
 // role is what a session knows about its node since the session began.
@@ -42,6 +43,9 @@ func sessionSettings(levels map[string]string, standby bool) map[string]string {
 	}
 	if l := levels[LevelCommit]; l != "" && l != targets.Unchanged {
 		all["synchronous_commit"] = l
+	}
+	if levels[sqltables.LevelForms] != "" {
+		all["jit"] = "off" // the cost of a method that is switched off would make the server compile each statement
 	}
 	if standby {
 		all["default_transaction_read_only"] = "on"

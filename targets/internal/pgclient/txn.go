@@ -22,6 +22,7 @@ var (
 // the type.
 func dialect() sqltables.Dialect {
 	return sqltables.Dialect{
+		Forms:    Forms(),
 		Half:     "SELECT balance FROM accounts WHERE id % 2 = $1 ORDER BY id",
 		Count:    "INSERT INTO monotonic VALUES ($1, $2) ON CONFLICT (k) DO UPDATE SET v = excluded.v",
 		NextRow:  "INSERT INTO list_rows SELECT $1::int, $1::int, $1::int, coalesce(max(i), 0) + 1, $2::int FROM list_rows",

@@ -14,7 +14,7 @@ import (
 func (c *Client) PredicateTxn(ctx context.Context, mops []predicate.Mop) ([]predicate.Mop, error) {
 	writes := slices.ContainsFunc(mops, predicate.Mop.Writes)
 	var unmet error
-	err := c.session.Transact(ctx, func() (bool, error) {
+	err := c.transact(ctx, func() (bool, error) {
 		for i := range mops {
 			m := &mops[i]
 			met, err := c.runItem(ctx, m, writes)
@@ -40,11 +40,11 @@ func (c *Client) runItem(ctx context.Context, m *predicate.Mop, writes bool) (me
 	found := int64(1)
 	switch m.F {
 	case "insert":
-		found, err = c.session.Change(ctx, c.dialect.NewItem, m.Key, m.Value)
+		found, err = c.changeAs(ctx, "", c.dialect.NewItem, m.Key, m.Value)
 	case "w":
 		err = c.upsert(ctx, c.dialect.Item, m.Key, strconv.Itoa(m.Value))
 	case "delete":
-		found, err = c.session.Change(ctx, "DELETE FROM items"+c.keyCondition(), m.Key)
+		found, err = c.changeAs(ctx, "", "DELETE FROM items"+c.keyCondition(), m.Key)
 	case "r":
 		m.Value, m.Known, err = c.readNumber(ctx, "items", m.Key, writes)
 	case "rp":
@@ -69,7 +69,7 @@ func (c *Client) readMatching(ctx context.Context, t predicate.Test, writes bool
 	case "mod":
 		sql, args = sql+" WHERE "+column+" % $1 = $2", []any{t.Modulus, t.Value}
 	}
-	rows, err := c.session.Query(ctx, c.addLock(sql, writes), args...)
+	rows, err := c.queryAs(ctx, Read{}, c.addLock(sql, writes), args...)
 	if err != nil {
 		return nil, err
 	}

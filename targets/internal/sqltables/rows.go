@@ -8,7 +8,7 @@ import (
 
 // Transfer implements bank.Store.
 func (c *Client) Transfer(ctx context.Context, from, to, amount int) (done bool, err error) {
-	err = c.session.Transact(ctx, func() (bool, error) {
+	err = c.transact(ctx, func() (bool, error) {
 		var balances []int
 		for _, account := range []int{from, to} {
 			b, err := c.queryNumbers(ctx, c.addLock("SELECT balance FROM accounts WHERE id = $1", true), account)
@@ -37,7 +37,7 @@ func (c *Client) Transfer(ctx context.Context, from, to, amount int) (done bool,
 // accounts, so that wrong totals appear if the transaction has no snapshot.
 func (c *Client) Balances(ctx context.Context) ([]int, error) {
 	halves := make([][]int, 2)
-	err := c.session.Transact(ctx, func() (commit bool, err error) {
+	err := c.transact(ctx, func() (commit bool, err error) {
 		for half := range halves {
 			halves[half], err = c.queryNumbers(ctx, c.dialect.Half, half)
 			if err != nil {
@@ -58,7 +58,7 @@ func (c *Client) Balances(ctx context.Context) ([]int, error) {
 
 // Increment implements monotonic.Store.
 func (c *Client) Increment(ctx context.Context, key int) (v int, err error) {
-	err = c.session.Transact(ctx, func() (bool, error) {
+	err = c.transact(ctx, func() (bool, error) {
 		vs, err := c.queryNumbers(ctx, c.addLock("SELECT v FROM monotonic WHERE k = $1", true), key)
 		if err != nil {
 			return false, err
@@ -73,7 +73,7 @@ func (c *Client) Increment(ctx context.Context, key int) (v int, err error) {
 // statement.
 func (c *Client) ReadMany(ctx context.Context, keys []int) ([]int, error) {
 	values := make([]int, len(keys))
-	err := c.session.Transact(ctx, func() (bool, error) {
+	err := c.transact(ctx, func() (bool, error) {
 		for i, k := range keys {
 			vs, err := c.queryNumbers(ctx, "SELECT v FROM monotonic WHERE k = $1", k)
 			if err != nil {
@@ -96,7 +96,7 @@ func spreadKey(key int) int { return int(bits.Reverse32(uint32(key)) >> 1) }
 func (c *Client) InsertUnless(ctx context.Context, key, table, id int) (done bool, err error) {
 	key = spreadKey(key)
 	tables := []string{"skew_a", "skew_b"}
-	err = c.session.Transact(ctx, func() (bool, error) {
+	err = c.transact(ctx, func() (bool, error) {
 		for _, t := range tables {
 			found, err := c.queryNumbers(ctx, c.addLock("SELECT id FROM "+t+" WHERE k = $1", true), key)
 			if err != nil || len(found) > 0 {

@@ -7,6 +7,7 @@ package sqltables
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"strconv"
 
 	"github.com/capstan-dev/capstan/targets"
@@ -19,20 +20,20 @@ const (
 	LevelSelect = "select"
 )
 
-// Levels returns the levels that a Client supports.
+// Levels returns the levels that a Client supports, besides Forms.Level.
 func Levels() []targets.Level {
 	return []targets.Level{
 		{
 			Name: LevelAppend, Doc: "how a transaction appends to a list: it lets the server concatenate, inserts a row with the next number, or reads, adds and writes back",
-			Values: []string{"concat", "rows", "rmw"},
+			Values: []string{"concat", "rows", "rmw"}, OfClients: true,
 		},
 		{
 			Name: LevelIndex, Doc: "what transactions find rows by: the primary key, a secondary index, or a scan; values are looked for by index only if it is secondary",
-			Values: []string{"primary", "secondary", "none"},
+			Values: []string{"primary", "secondary", "none"}, OfClients: true,
 		},
 		{
 			Name: LevelSelect, Doc: "whether transactions that write lock what they read",
-			Values: []string{"plain", "for-update"},
+			Values: []string{"plain", "for-update"}, OfClients: true,
 		},
 	}
 }
@@ -49,6 +50,12 @@ type Session struct {
 	// Change executes a statement that writes, and returns how many rows
 	// matched.
 	Change func(ctx context.Context, sql string, args ...any) (int64, error)
+	// Alone is Transact for one statement, without BEGIN and COMMIT.
+	Alone func(ctx context.Context, writes bool, do func() error) error
+	// Steer is Query with some methods of the planner switched off. Only forms that name such methods need it.
+	Steer func(ctx context.Context, without []string, sql string) ([][]string, error)
+	// Lacks returns true if an error says that the server does not have a kind of statement.
+	Lacks func(error) bool
 }
 
 // Dialect contains the statements that differ between databases.
@@ -67,6 +74,8 @@ type Dialect struct {
 	// The statements Register, List and Item set the value of row $1 to $2. The
 	// statement Concat appends $2 to a list.
 	Register, List, Item, Concat Upsert
+	// Forms has the statements for the level forms. Its first write is an upsert in one statement.
+	Forms Forms
 }
 
 // Upsert changes a row's value, or inserts the row.
@@ -84,10 +93,27 @@ type Client struct {
 	session Session
 	dialect Dialect
 	levels  map[string]string
+
+	parts  []string // the names of the run's forms
+	forms  Forms    // those of them that read or write
+	source *rand.PCG
+	rng    *rand.Rand
+	tables map[string]bool // true for the new tables that exist
+
+	inTransaction bool
+	sent          []byte
 }
 
 // New returns a client with these levels.
-func New(s Session, d Dialect, levels map[string]string) *Client { return &Client{s, d, levels} }
+func New(s Session, d Dialect, levels map[string]string) *Client {
+	parts, source := targets.SplitParts(levels[LevelForms]), rand.NewPCG(0, 0)
+	return &Client{
+		session: s, dialect: d, levels: levels,
+		parts: parts, forms: d.Forms.only(parts), source: source, rng: rand.New(source), tables: map[string]bool{},
+	}
+}
+
+const byPrimaryKey = " WHERE pk = $1"
 
 // keyCondition returns the WHERE clause for key $1.
 func (c *Client) keyCondition() string {
@@ -97,7 +123,7 @@ func (c *Client) keyCondition() string {
 	case "none":
 		return " WHERE nk = $1"
 	}
-	return " WHERE pk = $1"
+	return byPrimaryKey
 }
 
 // addLock adds a lock to a query if the level requires it.
@@ -110,7 +136,7 @@ func (c *Client) addLock(sql string, writes bool) string {
 
 // queryNumbers returns the first column of a query as integers.
 func (c *Client) queryNumbers(ctx context.Context, sql string, args ...any) ([]int, error) {
-	rows, err := c.session.Query(ctx, sql, args...)
+	rows, err := c.queryAs(ctx, Read{}, sql, args...)
 	if err != nil {
 		return nil, err
 	}
@@ -125,6 +151,6 @@ func (c *Client) queryNumbers(ctx context.Context, sql string, args ...any) ([]i
 }
 
 func (c *Client) change(ctx context.Context, sql string, args ...any) error {
-	_, err := c.session.Change(ctx, sql, args...)
+	_, err := c.changeAs(ctx, "", sql, args...)
 	return err
 }

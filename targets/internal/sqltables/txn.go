@@ -11,6 +11,9 @@ import (
 
 // AppendTxn implements txn.Appender.
 func (c *Client) AppendTxn(ctx context.Context, mops []txn.Mop) ([]txn.Mop, error) {
+	if len(c.parts) > 0 && c.levels[LevelAppend] != "rows" {
+		return c.runForms(ctx, lists, mops)
+	}
 	return c.runTransaction(ctx, mops, func(m *txn.Mop, writes bool) (err error) {
 		if m.F == "append" {
 			return c.appendTo(ctx, m.Key, m.Value)
@@ -22,6 +25,9 @@ func (c *Client) AppendTxn(ctx context.Context, mops []txn.Mop) ([]txn.Mop, erro
 
 // WriteTxn implements txn.Registers.
 func (c *Client) WriteTxn(ctx context.Context, mops []txn.Mop) ([]txn.Mop, error) {
+	if len(c.parts) > 0 {
+		return c.runForms(ctx, registers, mops)
+	}
 	return c.runTransaction(ctx, mops, func(m *txn.Mop, writes bool) (err error) {
 		if m.F == "w" {
 			return c.upsert(ctx, c.dialect.Register, m.Key, strconv.Itoa(m.Value))
@@ -37,7 +43,7 @@ func (c *Client) runTransaction(ctx context.Context, mops []txn.Mop, do func(m *
 	for _, m := range mops {
 		writes = writes || m.F != "r"
 	}
-	err := c.session.Transact(ctx, func() (bool, error) {
+	err := c.transact(ctx, func() (bool, error) {
 		for i := range mops {
 			if err := do(&mops[i], writes); err != nil {
 				return false, fmt.Errorf("%s of %d: %w", mops[i].F, mops[i].Key, err)
@@ -58,6 +64,13 @@ func (c *Client) readList(ctx context.Context, key int, writes bool) ([]int, err
 		return c.queryNumbers(ctx, c.addLock("SELECT v FROM list_rows"+c.keyCondition()+" ORDER BY i", writes), key)
 	}
 	text, err := c.listText(ctx, key, writes)
+	if err != nil {
+		return nil, err
+	}
+	return parseList(text)
+}
+
+func parseList(text string) ([]int, error) {
 	list := []int{}
 	for f := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' }) {
 		e, err := strconv.Atoi(f)
@@ -66,13 +79,13 @@ func (c *Client) readList(ctx context.Context, key int, writes bool) ([]int, err
 		}
 		list = append(list, e)
 	}
-	return list, err
+	return list, nil
 }
 
 // listText reads a list that is stored as text in one row. The list is empty if
 // the row does not exist.
 func (c *Client) listText(ctx context.Context, key int, writes bool) (string, error) {
-	rows, err := c.session.Query(ctx, c.addLock("SELECT v FROM lists"+c.keyCondition(), writes), key)
+	rows, err := c.queryAs(ctx, Read{}, c.addLock("SELECT v FROM lists"+c.keyCondition(), writes), key)
 	if err != nil || len(rows) == 0 {
 		return "", err
 	}
@@ -108,7 +121,7 @@ func (c *Client) appendTo(ctx context.Context, key, value int) error {
 // to two statements in all other cases.
 func (c *Client) upsert(ctx context.Context, u Upsert, key int, value string) error {
 	if index := c.levels[LevelIndex]; index == "secondary" || index == "none" {
-		found, err := c.session.Change(ctx, u.Update+c.keyCondition(), key, value)
+		found, err := c.changeAs(ctx, "", u.Update+c.keyCondition(), key, value)
 		if err != nil || found > 0 {
 			return err
 		}

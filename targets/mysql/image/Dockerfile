@@ -5,7 +5,12 @@
 # at each start.
 FROM debian:bookworm-slim
 ENV LANG=C.UTF-8
-RUN apt-get update \
+# Each release of Debian has one series of MariaDB. A newer one brings the libraries that it needs.
+ARG VERSION
+RUN offered() { apt-cache policy mariadb-server | sed -n 's/^ *Candidate: [0-9]*:\([0-9.]*\).*/\1./p'; } \
+ && wanted() { case $(offered) in "$VERSION".*) ;; *) echo "Debian has MariaDB $(offered)" && false ;; esac; } \
+ && apt-get update -qq \
+ && { wanted || { sed -i 's/bookworm/trixie/g' $(find /etc/apt/sources.list* -type f) && apt-get update -qq && wanted; }; } \
  && export DEBIAN_FRONTEND=noninteractive \
  && printf '#!/bin/sh\nexit 101\n' > /usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d \
  && apt-get install -y --no-install-recommends \
