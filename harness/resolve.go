@@ -242,6 +242,9 @@ func (c Catalog) defaultWorkload(t targets.Topology) string {
 func defaultLevels(t targets.Topology) map[string]string {
 	levels := map[string]string{}
 	for _, l := range t.Levels {
+		if len(l.Parts) > 0 && l.Default == "" { // a plan leaves out an empty set
+			continue
+		}
 		levels[l.Name] = l.Default
 		if len(l.Values) > 0 {
 			levels[l.Name] = l.Values[0]
@@ -323,7 +326,9 @@ func fillTopology(p plan.Plan, t targets.Topology) (plan.Plan, error) {
 					l.Name, p.Target, part, suggest.Hint(part, l.Parts), strings.Join(l.Parts, ", "))))
 			}
 		}
-		p.Level[l.Name] = v
+		if v != "" || len(l.Parts) == 0 {
+			p.Level[l.Name] = v
+		}
 	}
 	for name := range given {
 		if !slices.Contains(names, name) {

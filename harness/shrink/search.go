@@ -161,6 +161,9 @@ func (s *search) dropParts() {
 			c := s.best
 			c.Level = maps.Clone(c.Level)
 			c.Level[level] = strings.Join(parts, "+")
+			if len(parts) == 0 {
+				delete(c.Level, level)
+			}
 			return s.tryPlan(c)
 		})
 	}

@@ -12,10 +12,13 @@ func (d *Deployment) SetClientLevels(levels []targets.Level, values map[string]s
 	d.Spec.Levels, d.Spec.Config.Open = maps.Clone(d.Spec.Levels), maps.Clone(d.Spec.Config.Open)
 	for _, l := range levels {
 		value, given := values[l.Name]
-		if !l.OfClients || !given || value == d.Spec.Levels[l.Name] {
+		if !l.OfClients || !given && len(l.Parts) == 0 || value == d.Spec.Levels[l.Name] {
 			continue
 		}
 		d.Spec.Levels[l.Name] = value
+		if value == "" {
+			delete(d.Spec.Levels, l.Name)
+		}
 		delete(d.Spec.Config.Open, l.Name)
 		if d.settings != nil {
 			d.chosen = d.settings.Scheme.Relevel(d.chosen, l.Name, value)

@@ -105,7 +105,7 @@ func tableLevels() []targets.Level { return append(sqltables.Levels(), myclient.
 func server() targets.Level {
 	return targets.Level{
 		Name: levelServer, Doc: "which server to use; by default the one that has the release of --version",
-		Values: []string{mariaDB, mySQL}, OfVersion: serverOf,
+		Values: []string{mariaDB, mySQL}, OfVersion: serverOf, Fixed: true,
 	}
 }
 
