@@ -160,7 +160,8 @@ func TestCheck(t *testing.T) {
 		`
 	const first, second, third = `{"revision":5,"key":0,"value":1}`, `{"revision":6,"key":0}`, `{"revision":7,"key":1,"value":3}`
 	told := func(process, after, responses string) string {
-		return process + ` invoke watch {"after":` + after + "}\n" + process + ` ok watch {"after":` + after + `,"responses":[` + responses + "]}\n"
+		invoke := process + ` invoke watch {"after":` + after + "}\n"
+		return invoke + process + ` ok watch {"after":` + after + `,"responses":[` + responses + "]}\n"
 	}
 	all := told("1", "4", `{"events":[`+first+","+second+","+third+"]}")
 	for _, c := range []struct {
