@@ -126,14 +126,15 @@ func (h *Hunt) addShrunk(g group) {
 		}
 		return same
 	})
+	isNew := len(h.Groups) == before
+	h.Groups = append(h.Groups, g)
 	switch {
 	case h.swarm != nil && !g.Shrunk: // the finding was told before
 	case g.Open:
 		h.Found(g.Run.Title)
-	case g.Shrunk || len(h.Groups) == before:
+	case g.Shrunk || isNew:
 		h.announce(g)
 	}
-	h.Groups = append(h.Groups, g)
 }
 
 // matchCause returns the finding whose known cause explains a run. It first repeats the run without

@@ -72,6 +72,8 @@ func (g *group) sort(a attempt) {
 	case overview.Allowed:
 		if a.drawn.Edge {
 			g.Sort = a.drawn.Threat
+		} else if len(g.Faults) == 0 && a.drawn.AtUsualLevels() { // nobody has asked for trouble
+			g.Where += " as it comes"
 		}
 	case overview.NoneFound:
 		g.Noticed = noticed(a.run)

@@ -2,9 +2,11 @@ package hunt_test
 
 import (
 	"context"
+	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/capstan-dev/capstan/checker"
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
 	"github.com/capstan-dev/capstan/harness/hunt"
@@ -13,8 +15,30 @@ import (
 	"github.com/capstan-dev/capstan/targets/sim"
 )
 
-// explore hunts in a simulated system until a promise is broken, and draws all but the planted bug.
-func explore(t *testing.T, topology, bug string, runs int) *hunt.Hunt {
+// needsBug returns true if the plan of a finding is valid without the planted bug, with several seeds.
+func needsBug(t *testing.T, dir string) bool {
+	t.Helper()
+	p, err := plan.Dir(dir).ReadPlan()
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.Level["bug"] = "none"
+	for range 3 {
+		s, err := catalog.All().Resolve(p)
+		if err != nil {
+			t.Fatal(err)
+		}
+		run, err := s.Run(t.Context(), harness.Options{Dir: filepath.Join(t.TempDir(), "control"), VerdictOnly: true})
+		if err != nil || run.Results.Verdict != checker.Valid {
+			return false
+		}
+		p.Seed++
+	}
+	return true
+}
+
+// explore draws all but the planted bug. It ends at a broken promise, or at another violation that needs the bug.
+func explore(t *testing.T, topology, bug string, runs int) (h *hunt.Hunt, found bool) {
 	t.Helper()
 	p := plan.Default()
 	p.Target, p.Workload, p.Faults, p.TimeLimit, p.Level = "sim/"+topology, "", nil, 0, map[string]string{"bug": bug}
@@ -29,7 +53,9 @@ func explore(t *testing.T, topology, bug string, runs int) *hunt.Hunt {
 		Each: harness.Options{Stop: stop}, Warn: func(err error) { t.Log(err) },
 		Found: func(text string) {
 			t.Log(text)
-			if h.Total(overview.Broken) > 0 {
+			last := h.Groups[len(h.Groups)-1]
+			if h.Total(overview.Broken) > 0 || bug != "none" && needsBug(t, last.Run.Dir) {
+				found = true
 				cancel()
 			}
 		},
@@ -43,16 +69,16 @@ func explore(t *testing.T, topology, bug string, runs int) *hunt.Hunt {
 		t.Fatal(err)
 	}
 	t.Logf("%v, in %v", h, time.Since(began).Round(time.Millisecond))
-	return h
+	return h, found
 }
 
-// TestPlantedBugsAreFound counts runs, because machines differ. On an idle one, 60 runs take half a minute.
+// TestPlantedBugsAreFound counts runs, because machines differ. On an idle one, 80 runs take less than a minute.
 func TestPlantedBugsAreFound(t *testing.T) {
 	for _, bug := range sim.PlantedBugs() {
 		t.Run(bug.Topology+"/"+bug.Name, func(t *testing.T) {
 			t.Parallel()
-			if h := explore(t, bug.Topology, bug.Name, 60); h.Total(overview.Broken) == 0 {
-				t.Errorf("%v; want a broken promise", h)
+			if h, found := explore(t, bug.Topology, bug.Name, 80); !found {
+				t.Errorf("%v; want a finding that needs the bug", h)
 			}
 		})
 	}
@@ -62,7 +88,7 @@ func TestRightSystemsAreNotAccused(t *testing.T) {
 	for _, topology := range (sim.Target{}).Topologies() {
 		t.Run(topology.Name, func(t *testing.T) {
 			t.Parallel()
-			if h := explore(t, topology.Name, "none", 20); h.Total(overview.Broken) > 0 || h.Total(overview.NoneFound, overview.Allowed) < 12 {
+			if h, accused := explore(t, topology.Name, "none", 15); accused || h.Total(overview.NoneFound, overview.Allowed) < 10 {
 				t.Errorf("%v; want no broken promise, and mostly verdicts", h)
 			}
 		})

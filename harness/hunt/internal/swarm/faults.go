@@ -131,6 +131,9 @@ func (d *drawing) text(k nemesis.Kind, victims string) string {
 			args = append(args, p.Name)
 		case d.chance(0.3):
 			value = d.vary(p)
+			if len(p.Words) > 0 && !d.dare(p.Name+"="+value) {
+				value = ""
+			}
 		}
 		if value != "" {
 			args = append(args, p.Name+"="+value)
@@ -140,6 +143,18 @@ func (d *drawing) text(k nemesis.Kind, victims string) string {
 		return k.Name
 	}
 	return k.Name + "(" + strings.Join(args, ", ") + ")"
+}
+
+// ofArgument is the dimension of the arguments of faults that an engine may refuse.
+const ofArgument = "argument"
+
+// dare returns false if the engine has refused an argument before.
+func (d *drawing) dare(argument string) bool {
+	if d.trust(ofArgument, argument) == 0 {
+		return false
+	}
+	d.picks = append(d.picks, pick{dimension: ofArgument, value: argument, hidden: true})
+	return true
 }
 
 func (d *drawing) chooseShape(p nemesis.Param) string {

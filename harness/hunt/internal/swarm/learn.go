@@ -80,7 +80,9 @@ func (s *Swarm) Blame(r Run, trouble error, took time.Duration) (explained bool)
 	culprits := s.culprits(r, trouble)
 	for _, p := range culprits {
 		m.Failures[failureKey(target, p.dimension, p.value)] = hopeless
-		m.tried(p.dimension, p.value).Refused = why
+		if !p.hidden {
+			m.tried(p.dimension, p.value).Refused = why
+		}
 	}
 	if len(culprits) > 0 {
 		return true
@@ -114,24 +116,28 @@ func (s *Swarm) culprits(r Run, trouble error) (all []pick) {
 		}
 		return slices.DeleteFunc(all, func(p pick) bool { return s.memory.trust(r.Plan.Target, p.dimension, p.value) == 0 })
 	}
-	var setting *settings.Error
-	refusesSetting := errors.As(trouble, &setting)
-	return slices.DeleteFunc(shown(r.picks), func(p pick) bool {
-		switch {
-		case s.memory.Failures[failureKey(r.Plan.Target, p.dimension, p.value)] < 0:
-			return true
-		case p.dimension == ofThreshold:
-			return !refusesSetting || !strings.Contains(trouble.Error(), p.value)
-		}
-		return p.dimension != ofFault || !slices.Contains(refusedKinds(trouble), p.value)
+	untried := slices.DeleteFunc(distinct(r.picks), func(p pick) bool {
+		return s.memory.Failures[failureKey(r.Plan.Target, p.dimension, p.value)] < 0
 	})
-}
-
-// refusedKinds returns the kinds in a fault that the machine cannot inject.
-func refusedKinds(trouble error) []string {
-	text, _, refused := strings.Cut(trouble.Error(), " is not applicable to ")
+	named := func(dimension string, names func(value string) bool) []pick {
+		return slices.DeleteFunc(slices.Clone(untried), func(p pick) bool { return p.dimension != dimension || !names(p.value) })
+	}
+	var setting *settings.Error
+	if errors.As(trouble, &setting) {
+		return named(ofThreshold, func(name string) bool { return mentions(trouble.Error(), name) })
+	}
+	fault, _, refused := strings.Cut(strings.TrimPrefix(trouble.Error(), "fault "), " is not applicable to ")
 	if !refused {
 		return nil
 	}
-	return faultkinds.InText(strings.TrimPrefix(text, "fault "))
+	if arguments := named(ofArgument, func(argument string) bool { return strings.Contains(fault, argument) }); len(arguments) > 0 {
+		return arguments
+	}
+	return named(ofFault, func(kind string) bool { return slices.Contains(faultkinds.InText(fault), kind) })
+}
+
+// mentions returns true if a text has the name of a setting, and not only a longer name.
+func mentions(text, name string) bool {
+	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \t\n:;,=\"'`()", r) })
+	return slices.ContainsFunc(words, func(word string) bool { return strings.Trim(word, "-.") == name })
 }

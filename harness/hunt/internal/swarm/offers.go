@@ -154,7 +154,8 @@ func (t *topology) isBorrowed() bool { return t.External || t.Pods || t.Shared }
 
 // namesPrimary returns true if faults can aim at the primary.
 func (t *topology) namesPrimary() bool {
-	return slices.ContainsFunc(t.DefaultFaults, func(f string) bool { return strings.Contains(f, "primar") })
+	return slices.Contains(t.Faults, nemesis.Transfer().Name) ||
+		slices.ContainsFunc(t.DefaultFaults, func(f string) bool { return strings.Contains(f, "primar") })
 }
 
 // nodeCounts returns the numbers of nodes that are worth a try, the usual one first.

@@ -9,6 +9,7 @@ package swarm
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -92,6 +93,9 @@ func (r Run) Promise() string {
 	left, _ := r.Topology.ClaimsOf(r.Spec("", nil)).Of(r.Workload).Under(faults)
 	return left.Model
 }
+
+// AtUsualLevels returns true if the run has the levels that the user's plan has.
+func (r Run) AtUsualLevels() bool { return maps.Equal(r.Plan.Level, r.visit.topology.first.Plan.Level) }
 
 // maxDraws is how often the swarm draws again if the target refuses a plan.
 const maxDraws = 60
