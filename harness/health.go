@@ -20,7 +20,7 @@ func (r *running) recovery() targets.Recovery {
 func (r *running) describeHealth(boot time.Duration) *plan.Health {
 	cl, recovery := r.system.Cluster(), r.recovery()
 	h := &plan.Health{
-		Failover: recovery.Failover, Repair: recovery.Repair,
+		Failover: recovery.Failover, Spare: recovery.Spare, Repair: recovery.Repair,
 		Serving: len(cl.ServingNodes()), Watched: cl.Procs != nil || cl.Incidents != nil,
 	}
 	if cl.Runtime == nil && h.Watched {
@@ -33,6 +33,9 @@ func (r *running) describeHealth(boot time.Duration) *plan.Health {
 func (r *running) finishHealth(info plan.Info, out record.Outcome) {
 	h, recovery := info.Health, r.recovery()
 	h.NotReady, h.Compared = r.Plan.Endpoint.Mask(out.NotReady), out.Compared
+	if s, tells := r.system.(interface{ Vanished() string }); tells {
+		h.Vanished = s.Vanished()
+	}
 	if why := withdrawalReason(r.system); why != "" {
 		h.Disturbed = "capstan has acted as an operator: " + why
 	}

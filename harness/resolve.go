@@ -162,6 +162,9 @@ func (c Catalog) Resolve(p plan.Plan) (Experiment, error) {
 	s.endpoints, err = p.Endpoint.Addresses()
 	errs = append(errs, p.LocateError("endpoint", err))
 	s.Plan = p
+	if s.Topology.OpTimeout != nil && p.OpTimeout == plan.Default().OpTimeout {
+		p.OpTimeout = max(p.OpTimeout, s.Topology.OpTimeout(s.Spec("", nil)))
+	}
 	if p.TimeLimit == 0 {
 		p.TimeLimit = s.defaultTimeLimit()
 	}

@@ -10,12 +10,16 @@ type Health struct {
 	// Failover is the time after which the system gives up a node that is cut off. It is 0
 	// if there is no automatic failover, or if that is unknown.
 	Failover time.Duration `json:"failover_ns,omitempty"`
+	// Spare is how many nodes may lose their data while the others must go on answering.
+	Spare int `json:"spare,omitempty"`
 	// Serving is the number of nodes that serve clients. Watched is true if capstan sees
 	// whether their servers run.
 	Serving int  `json:"serving"`
 	Watched bool `json:"watched,omitempty"`
 	// NotReady is why the system was not ready at the end.
 	NotReady string `json:"not_ready,omitempty"`
+	// Vanished names an object that capstan had created before the run, like a stream, and that the system has lost.
+	Vanished string `json:"vanished,omitempty"`
 	// Compared is true if the final reads were repeated for as long as they differed.
 	Compared bool `json:"compared,omitempty"`
 	// Operator says why the manual asks for an operator after the faults of this run.

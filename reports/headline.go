@@ -30,7 +30,7 @@ func SizeAndCost(r Run) string {
 // isAboutSystem is true for the checks that judge the servers, and not their answers.
 // The reason of such a check is short enough for the headline.
 func isAboutSystem(c checker.Result) bool {
-	return slices.Contains([]string{"servers", "recovery", "agreement"}, c.Name)
+	return slices.Contains([]string{"servers", "objects", "recovery", "agreement"}, c.Name)
 }
 
 func systemFindings(r Results) (reasons []string) {

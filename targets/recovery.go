@@ -8,6 +8,8 @@ type Recovery struct {
 	// Failover is the time after which the system gives up a node that is cut off, so that
 	// another one takes over. It is 0 if that never happens without an operator.
 	Failover time.Duration
+	// Spare is how many nodes may lose their data, whichever they are, while the others must go on answering.
+	Spare int
 	// After the faults in OperatorAfter, the manual asks for an operator. Operator says why, with the source.
 	OperatorAfter []Extent
 	Operator      string

@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"strings"
+	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/internal/clientpod"
@@ -39,7 +40,9 @@ type Topology struct {
 	// number of nodes.
 	Nodes, Min, Max int
 	// Names lists the names of the nodes if they are not n1, n2 and so on.
-	Names  []string
+	Names []string
+	// Roles lists the groups of further nodes, like shards, which Nodes does not count.
+	Roles  []string
 	Levels []Level
 	// Claims returns what the system's documentation promises at the levels of
 	// a request. Claims is nil if the documentation promises nothing.
@@ -48,6 +51,8 @@ type Topology struct {
 	Settings func(Spec) settings.Scheme
 	// Recovery returns how the system gets over faults. It is nil for the zero Recovery.
 	Recovery func(Spec) Recovery
+	// OpTimeout, if set, returns how long the calls of a request need, or 0. It replaces the default of plans.
+	OpTimeout func(Spec) time.Duration
 	// Faults lists the names of the kinds of faults that the topology supports,
 	// e.g. partition, kill, pause, clock. WithKinds adds the kinds that are newer
 	// than this list, if the topology has what they need.

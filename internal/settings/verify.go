@@ -117,10 +117,11 @@ var (
 func Blame(chosen List, log string) error {
 	theirs := chosen.Written().Where(Setting.IsUsers)
 	byName := func(s Setting) []string { return []string{s.Name} }
+	byLastPart := func(s Setting) []string { return []string{s.Name[strings.LastIndex(s.Name, ".")+1:]} }
 	byValue := func(s Setting) []string { // like the name of a library
 		return slices.DeleteFunc(words.FindAllString(s.Value, -1), func(w string) bool { return len(w) < 6 })
 	}
-	for _, wordsOf := range []func(Setting) []string{byName, byValue} {
+	for _, wordsOf := range []func(Setting) []string{byName, byValue, byLastPart} {
 		var errs []error
 		for _, s := range theirs {
 			if line := findComplaint(log, wordsOf(s)); line != "" {

@@ -39,7 +39,7 @@ func Check(r Run) (results []checker.Result) {
 		w.Add(e)
 	}
 	c := check{Run: r, watch: w, windows: history.Windows(r.History), kinds: faultkinds.NewSet(r.Kinds)}
-	for _, result := range []checker.Result{c.servers(), c.recovery(), c.agreement()} {
+	for _, result := range []checker.Result{c.servers(), c.objects(), c.recovery(), c.agreement()} {
 		if result.Verdict != checker.Valid {
 			results = append(results, result)
 		}
@@ -58,6 +58,21 @@ func doubt(name, format string, args ...any) checker.Result {
 	return checker.Result{Name: name, Verdict: checker.Unknown, Reason: fmt.Sprintf(format, args...), Anomalies: []checker.Anomaly{}}
 }
 
+// objects finds a system that has lost a whole object, even if no client misses its content.
+func (c check) objects() checker.Result {
+	gone := c.Info.Health.Vanished
+	if gone == "" || c.lastingFault() != "" {
+		return checker.Result{}
+	}
+	witness := checker.Anomaly{Kind: "vanished", Events: []int{}, Text: "Before the run, all replicas had " + gone +
+		". Nobody has deleted it, but after the heal the system kept answering that it does not exist."}
+	for _, w := range c.windows {
+		witness.Events = append(witness.Events, w.Events...)
+	}
+	reason := "the system has lost " + gone
+	return checker.Result{Name: "objects", Verdict: checker.Invalid, Reason: reason, Anomalies: []checker.Anomaly{witness}}
+}
+
 // lastingFault names a fault after which no manual promises that a system gets well by itself, or is empty.
 func (c check) lastingFault() string {
 	for _, w := range c.windows {
@@ -71,6 +86,27 @@ func (c check) lastingFault() string {
 		}
 	}
 	return c.Info.Health.Disturbed
+}
+
+// withoutSpared leaves out the faults that took data from some nodes, if the system can do without all of these.
+func (c check) withoutSpared() check {
+	var others []history.Window
+	hit := map[string]bool{}
+	for _, w := range c.windows {
+		losesData := func(k nemesis.Kind) bool { return k.Effects&(nemesis.DamagesData|nemesis.LosesUnsynced) != 0 }
+		breaksOtherwise := func(k nemesis.Kind) bool { return shiftsClock(k) || c.mayBreakNode(k) && !losesData(k) }
+		if !w.Healed || len(w.Nodes) == 0 || !c.has(w, losesData) || c.has(w, breaksOtherwise) {
+			others = append(others, w)
+			continue
+		}
+		for _, node := range w.Nodes {
+			hit[node] = true
+		}
+	}
+	if len(hit) <= c.Info.Health.Spare {
+		c.windows = others
+	}
+	return c
 }
 
 // has returns true if a fault contains a kind that fits.

@@ -148,6 +148,21 @@ func TestFindings(t *testing.T) {
 		}},
 		{"a job for an operator", "unknown recovery", "bootstrap", func(s *story) { s.stuck(70); s.Info.Health.Operator = "bootstrap" }},
 		{"a full disk", "unknown recovery", "disk-full may need", func(s *story) { s.fault(1, 2, "disk-full", "n1"); s.stuck(70) }},
+		{"damage on a node that the system needs", "unknown recovery", "disk-damage may need", func(s *story) {
+			s.fault(1, 2, "disk-damage", "n1")
+			s.stuck(70)
+		}},
+		{"damage on a node that the system can spare", recovery, "did not come back", func(s *story) {
+			s.Info.Health.Spare = 1
+			s.fault(1, 2, "disk-damage", "n1")
+			s.stuck(70)
+		}},
+		{"damage on more nodes than it can spare", "unknown recovery", "disk-damage may need", func(s *story) {
+			s.Info.Health.Spare = 1
+			s.fault(1, 2, "disk-damage", "n1")
+			s.fault(2, 3, "crash", "n2")
+			s.stuck(70)
+		}},
 		{"a kill for lack of memory", "unknown recovery", "measured", func(s *story) {
 			s.fault(1, 2, "unplanned kill(n1)", "n1")
 			s.stuck(70)
@@ -158,6 +173,15 @@ func TestFindings(t *testing.T) {
 		}},
 		{"a leader that nobody asks", "unknown recovery", "only 2 of 3", func(s *story) { s.each(5, 70, nodes[1:], refused("write")) }},
 		{"final reads that only standbys repeat", "", "", func(s *story) { s.each(5, 70, nodes[:2], refused("read")) }},
+
+		{"a stream that kills have deleted", "invalid objects", "has lost stream a", func(s *story) {
+			s.fault(1, 2, "kill(all)", nodes...)
+			s.Info.Health.Vanished = "stream a"
+		}},
+		{"a stream that damage has deleted", "", "", func(s *story) {
+			s.fault(1, 2, "disk-damage", "n1")
+			s.Info.Health.Vanished = "stream a"
+		}},
 
 		{"a replica that never catches up", agreement, "differ for good", func(s *story) { s.lagging(70) }},
 		{"a replica that catches up late", "", "", func(s *story) { s.lagging(70); s.each(81, 82, nodes, answered("read", "[1,2]")) }},

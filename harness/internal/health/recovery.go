@@ -131,7 +131,11 @@ func (c check) recovery() (result checker.Result) {
 		if s.calls < leastCalls || s.Calm().Length() < leastPatience/2 {
 			continue // the run did not wait, and other checks say why
 		}
-		why := cmp.Or(c.Info.Health.Operator, c.lastingFault(), c.otherCause(s), c.tooShort(s.Calm()))
+		lasting := c.lastingFault()
+		if s.Node == "" {
+			lasting = c.withoutSpared().lastingFault()
+		}
+		why := cmp.Or(c.Info.Health.Operator, lasting, c.otherCause(s), c.tooShort(s.Calm()))
 		if why == "" {
 			witnesses := []checker.Anomaly{c.witnessOf(s)}
 			return checker.Result{Name: "recovery", Verdict: checker.Invalid, Reason: c.describeSilence(s), Anomalies: witnesses}

@@ -109,7 +109,8 @@ func (d *drawing) suits(t *topology, a aim) bool {
 // countsFor returns the numbers of nodes with which a topology has faults for an aim.
 func (d *drawing) countsFor(t *topology, a aim) []int {
 	return slices.DeleteFunc(d.nodeCounts(t), func(n int) bool {
-		return len(a.threats) > 0 && (len(kindsWith(d.kindsOf(t, n), a.threats...)) == 0 || n > 0 && n < a.least && d.canHaveMore(a.least))
+		tooFew := n > 0 && n+len(t.Roles) < a.least && d.canHaveMore(a.least)
+		return len(a.threats) > 0 && (tooFew || len(kindsWith(d.kindsOf(t, n), a.threats...)) == 0)
 	})
 }
 

@@ -202,7 +202,9 @@ func (d *drawing) drawLoad() {
 		p.Concurrency = max(n, d.visit.cluster.Nodes, p.ClientsFrom) // each node needs a client
 	})
 	field(ofTurnover, []option{{usual, 3}, {"4", 1}, {"16", 1.5}, {"256", 0.5}}, func(v string) { p.OpsPerKey, _ = strconv.Atoi(v) })
-	field(ofTimeout, []option{{"1s", 3}, {"3s", 1}}, func(v string) { p.OpTimeout, _ = time.ParseDuration(v) })
+	if needs := d.visit.topology.OpTimeout; needs == nil || needs(targets.Spec{Workload: p.Workload, Levels: d.levels}) == 0 {
+		field(ofTimeout, []option{{"1s", 3}, {"3s", 1}}, func(v string) { p.OpTimeout, _ = time.ParseDuration(v) })
+	}
 	if p.Workload == "lock" { // the only one whose clients pause; 3 s outlast a lease
 		field(ofPause, []option{{"3s", 6}, {"1s", 1}, {usual, 1}}, func(v string) { p.ClientPause, _ = time.ParseDuration(v) })
 	}

@@ -86,16 +86,19 @@ func (d *drawing) chooseKind(scope string, threats ...threat) (nemesis.Kind, boo
 
 // scope tells the decks of single nodes from those of clusters.
 func (d *drawing) scope() string {
-	return fmt.Sprint(d.visit.aim.name, " ", d.visit.cluster.Nodes == 1)
+	return fmt.Sprint(d.visit.aim.name, " ", d.visit.topology.isAlone(d.visit.cluster.Nodes))
 }
 
 // chooseVictims returns a word for nodes.
 func (d *drawing) chooseVictims(k nemesis.Kind) string {
 	t := d.visit.topology
-	if d.visit.cluster.Nodes == 1 && len(t.Names) <= 1 {
+	if t.isAlone(d.visit.cluster.Nodes) && len(t.Names) <= 1 {
 		return "all"
 	}
 	options := []option{{"one", 3}, {"minority", 0.5}}
+	for _, role := range t.Roles {
+		options = append(options, option{role, 4})
+	}
 	if t.namesPrimary() {
 		options = append(options, option{"primary", 4}, option{"non-primary", 0.5})
 	}

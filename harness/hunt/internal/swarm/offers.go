@@ -185,12 +185,16 @@ func (s *Swarm) kindsOf(t *topology, nodes int) []nemesis.Kind {
 		p := s.base
 		p.Target, p.Nodes, p.Faults, p.TimeLimit = t.target, nodes, []plan.Fault{{Name: k.Name}}, 0
 		hasDisk := slices.Index(plan.Disks(), faultkinds.Disk(k)) <= slices.Index(plan.Disks(), cmp.Or(p.Disk, "fuse"))
-		if _, err := s.resolve(p); err == nil && hasDisk && (nodes != 1 || k.Needs&(nemesis.PeerLinks|nemesis.Traffic|nemesis.Members|nemesis.Handover) == 0) {
+		lacksPeers := t.isAlone(nodes) && k.Needs&(nemesis.PeerLinks|nemesis.Traffic|nemesis.Members|nemesis.Handover) != 0
+		if _, err := s.resolve(p); err == nil && hasDisk && !lacksPeers {
 			t.kinds[nodes] = append(t.kinds[nodes], k)
 		}
 	}
 	return t.kinds[nodes]
 }
+
+// isAlone returns true if a cluster of this size is a single server.
+func (t *topology) isAlone(nodes int) bool { return nodes == 1 && len(t.Roles) == 0 }
 
 // listOffers enters all that could be drawn into the memory, so that it shows what never was.
 func (s *Swarm) listOffers() {
