@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/url"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -24,13 +25,17 @@ const (
 	ackWait = 2 * time.Second
 	// batch is the largest number of messages of a poll.
 	batch = 1000
+	// askSingly is how long a poll goes on to ask a server that returns one message at a time.
+	askSingly = 50 * time.Millisecond
 )
 
 // conn is one connection to one server.
 type conn struct {
 	*natsclient.Conn
-	js   jetstream.JetStream
-	held string // the subject that acknowledges the last dequeued element
+	streams
+	tested *atomic.Pointer[string] // see system
+	js     jetstream.JetStream
+	held   string // the subject that acknowledges the last dequeued element
 }
 
 var _ interface {
@@ -38,13 +43,13 @@ var _ interface {
 	queue.Store
 } = (*conn)(nil)
 
-func (s *system) connect(ctx context.Context, node string) (*conn, error) {
+func (s *system) connect(ctx context.Context, node string, user *url.Userinfo) (*conn, error) {
 	raw, err := s.Dial(ctx, node, port)
 	if err != nil {
 		return nil, err
 	}
-	c := &conn{}
-	c.Conn, err = natsclient.Open(ctx, raw, &url.URL{Host: node}, nil)
+	c := &conn{streams: s.streams, tested: &s.tested}
+	c.Conn, err = natsclient.Open(ctx, raw, &url.URL{Host: node, User: user}, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +62,7 @@ func (s *system) connect(ctx context.Context, node string) (*conn, error) {
 
 // Open implements targets.System.
 func (s *system) Open(ctx context.Context, node string, _ int) (io.Closer, error) {
-	c, err := s.connect(ctx, node)
+	c, err := s.connect(ctx, node, nil)
 	if err != nil {
 		return nil, targets.NotApplied(fmt.Errorf("connect to %s: %w", node, err))
 	}
@@ -129,36 +134,52 @@ func valueOf(m *nats.Msg) (value int, ok bool, err error) {
 
 // Send implements log.Store. An offset is the number of a message in the stream.
 func (c *conn) Send(ctx context.Context, key, value int) (int64, error) {
-	return c.publish(ctx, subject(logStream, key), value)
+	c.tested.CompareAndSwap(nil, &c.log)
+	return c.publish(ctx, subject(c.log, key), value)
 }
 
-// Poll implements log.Store. Any replica may answer. The messages of the answer travel
-// one by one and may get lost, so each names the one before it.
+// Poll implements log.Store. Any replica may answer.
 func (c *conn) Poll(ctx context.Context, key int, from int64) (messages []log.Message, err error) {
-	body := fmt.Sprintf(`{"seq":%d,"next_by_subj":%q,"batch":%d}`, max(1, from), subject(logStream, key), batch)
+	for began := time.Now(); ; {
+		next, single, err := c.get(ctx, key, from)
+		messages = append(messages, next...)
+		if err != nil || !single || len(messages) >= batch || time.Since(began) > askSingly {
+			return messages, err
+		}
+		from = next[0].Offset + 1
+	}
+}
+
+// get asks for a batch of messages. They travel one by one and may get lost, so each names the one
+// before it. A release without batches sends only the first, and then `single` is true.
+func (c *conn) get(ctx context.Context, key int, from int64) (messages []log.Message, single bool, err error) {
+	body := fmt.Sprintf(`{"seq":%d,"next_by_subj":%q,"batch":%d}`, max(1, from), subject(c.log, key), batch)
 	previous := "0"
-	err = c.request(ctx, "$JS.API.DIRECT.GET."+logStream, body, func(m *nats.Msg) (bool, error) {
+	err = c.request(ctx, "$JS.API.DIRECT.GET."+c.log, body, func(m *nats.Msg) (bool, error) {
 		value, ok, err := valueOf(m)
-		if !ok || m.Header.Get(nats.JSLastSequence) != previous {
+		named := m.Header.Get(nats.JSLastSequence)
+		single = ok && named == ""
+		if !ok || !single && named != previous {
 			return false, err
 		}
 		previous = m.Header.Get(nats.JSSequence)
 		offset, err := strconv.ParseInt(previous, 10, 64)
 		messages = append(messages, log.Message{Key: key, Value: value, Offset: offset})
-		return true, err
+		return !single, err
 	})
-	return messages, err
+	return messages, single, err
 }
 
 // Enqueue implements queue.Store.
 func (c *conn) Enqueue(ctx context.Context, key, element int) error {
-	_, err := c.publish(ctx, subject(queueStream, key), element)
+	c.tested.CompareAndSwap(nil, &c.queue)
+	_, err := c.publish(ctx, subject(c.queue, key), element)
 	return err
 }
 
 // Dequeue implements queue.Store.
 func (c *conn) Dequeue(ctx context.Context, key int) (element int, ok bool, err error) {
-	err = c.request(ctx, "$JS.API.CONSUMER.MSG.NEXT."+subject(queueStream, key), `{"batch":1,"no_wait":true}`, func(m *nats.Msg) (_ bool, err error) {
+	err = c.request(ctx, "$JS.API.CONSUMER.MSG.NEXT."+subject(c.queue, key), `{"batch":1,"no_wait":true}`, func(m *nats.Msg) (_ bool, err error) {
 		element, ok, err = valueOf(m)
 		c.held = m.Reply
 		return false, err
@@ -177,8 +198,8 @@ func (c *conn) Acknowledge(ctx context.Context, _, _ int) error {
 // Empty implements queue.Store. The consumer alone does not know about messages that
 // its replica of the stream still lacks, so Empty also asks the leader of the stream.
 func (c *conn) Empty(ctx context.Context, key int) (bool, error) {
-	stream, err := c.streamInfo(ctx, queueStream, allCurrent)
-	if err != nil || stream.State.Subjects[subject(queueStream, key)] == 0 {
+	stream, err := c.streamInfo(ctx, c.queue, allCurrent)
+	if err != nil || stream.State.Subjects[subject(c.queue, key)] == 0 {
 		return err == nil, err
 	}
 	consumer, err := c.consumerInfo(ctx, key, hasLeader)
@@ -200,7 +221,7 @@ func (c *conn) streamInfo(ctx context.Context, name string, want func(*jetstream
 }
 
 func (c *conn) consumerInfo(ctx context.Context, key int, want func(*jetstream.ClusterInfo) error) (*jetstream.ConsumerInfo, error) {
-	consumer, err := c.js.Consumer(ctx, queueStream, strconv.Itoa(key))
+	consumer, err := c.js.Consumer(ctx, c.queue, strconv.Itoa(key))
 	if err == nil {
 		err = want(consumer.CachedInfo().Cluster)
 	}

@@ -4,14 +4,12 @@
 package nats
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
+	"maps"
+	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
-
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/plan"
@@ -20,8 +18,6 @@ import (
 	"github.com/capstan-dev/capstan/targets/internal/failover"
 	"github.com/capstan-dev/capstan/targets/internal/packaged"
 	"github.com/capstan-dev/capstan/targets/internal/promise"
-	"github.com/capstan-dev/capstan/targets/internal/releases"
-	"github.com/capstan-dev/capstan/workloads/queue"
 )
 
 // Target is NATS with JetStream.
@@ -38,8 +34,6 @@ func (Target) Doc() string { return "NATS JetStream, streams and work queues wit
 const (
 	port                     = 4222
 	levelSync, levelReplicas = "sync_interval", "replicas"
-	// These are the names of the streams, and the first parts of their subjects.
-	logStream, queueStream = "log", "queue"
 )
 
 // Topologies implements targets.Target.
@@ -48,12 +42,21 @@ func (Target) Topologies() []targets.Topology {
 		Name: "cluster", Doc: "servers that elect a leader for each stream", Nodes: 3, Min: 3, Max: 5,
 		Faults: append(targets.NetworkFaults(), targets.ContainerFaults()...), Conn: (*conn)(nil), Claims: promises().Claims, Settings: scheme,
 		DefaultFaults: failover.Faults(),
-		Recovery:      failover.Timeout{Usual: 9 * time.Second}.Recovery,
+		Recovery:      recovery,
+		Maintenance:   slices.Sorted(maps.Keys(new(system).tasks())),
+		Thresholds:    thresholds(),
 		Levels: []targets.Level{
 			{Name: levelSync, Doc: "how often a server syncs its files; always: before each acknowledgement", Values: []string{"2m", "1s", "always"}},
-			{Name: levelReplicas, Doc: "how many servers hold each stream", Values: []string{"3", "1"}},
+			{Name: levelReplicas, Doc: "how many servers hold each stream", Values: []string{"3", "1"}, OfClients: true},
 		},
 	}}
+}
+
+// recovery lets a stream do without the replicas beyond its quorum.
+func recovery(spec targets.Spec) targets.Recovery {
+	r := failover.Timeout{Usual: 9 * time.Second}.Recovery(spec)
+	r.Spare = quorum(spec) - 1
+	return r
 }
 
 func promises() promise.Table {
@@ -82,17 +85,50 @@ func (Target) Images() []docker.Image {
 	return []docker.Image{packaged.Go(docker.Image{Ref: "nats:2.15", Variable: "CAPSTAN_NATS_IMAGE"}, "github.com/nats-io/nats-server/v2", "v2.15.3")}
 }
 
-type system struct{ *deploy.Deployment }
+type system struct {
+	*deploy.Deployment
+	// run counts the earlier runs on this cluster.
+	run int
+	streams
+	// tested is the stream of the run's workload. On a cluster that is used again, only the first message tells.
+	tested atomic.Pointer[string]
+	// created is true once the streams of this run have existed, and readable if all replicas of the log answer reads.
+	created, readable bool
+	// whole is true once all replicas have had them.
+	whole bool
+	// missing has the time since which each node has said that a stream or a consumer does not exist.
+	missing  map[string]time.Time
+	vanished atomic.Pointer[string]
+}
+
+var _ targets.Tunable = (*system)(nil)
+
+// Fresh implements targets.Reusable.
+func (s *system) Fresh() targets.System { return s.FreshAt(s.Spec.Levels) }
+
+// FreshAt implements targets.Tunable.
+func (s *system) FreshAt(levels map[string]string) targets.System {
+	s.Spec.Levels = levels
+	next := &system{Deployment: s.Deployment, run: s.run + 1, streams: streamsOf(s.run + 1), missing: map[string]time.Time{}}
+	next.equipCluster()
+	return next
+}
+
+func (s *system) equipCluster() {
+	s.Cluster().Primaries = func(ctx context.Context) ([]string, error) { return s.FindNodes(ctx, s.Members(), s.leads) }
+	s.Cluster().Maintenance = s.tasks()
+}
 
 // Start implements targets.Target.
 func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, error) {
 	if _, err := targets.FindTopology(t, spec); err != nil {
 		return nil, err
 	}
-	if err := releases.Check(spec, "nats", "2.11", "it cannot return several messages for one request"); err != nil {
-		return nil, err
+	s := &system{streams: streamsOf(0), missing: map[string]time.Time{}}
+	s.tested.Store(&s.log)
+	if spec.Workload == "queue" {
+		s.tested.Store(&s.queue)
 	}
-	s := &system{}
 	d, err := deploy.Start(ctx, spec, deploy.Config{
 		Target: t.Name(), Portable: true, Images: map[string]docker.Image{"nats": t.Images()[0]}, Memory: 512 << 20, CPUs: 1,
 		Settings: s.configuration(spec),
@@ -103,7 +139,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	}
 	s.Deployment = d
 	if err == nil {
-		s.Cluster().Primaries = func(ctx context.Context) ([]string, error) { return s.FindNodes(ctx, s.Members(), s.leads) }
+		s.equipCluster()
 	}
 	return s, err
 }
@@ -117,104 +153,4 @@ func nodes(spec targets.Spec, image string) []docker.NodeSpec {
 		}
 	}
 	return nodes
-}
-
-// leads returns true if a node believes that it leads the stream of the run's workload.
-func (s *system) leads(ctx context.Context, node string) bool {
-	c, err := s.connect(ctx, node)
-	if err != nil {
-		return false
-	}
-	defer c.Close()
-	name := logStream
-	if s.Spec.Workload == "queue" {
-		name = queueStream
-	}
-	stream, err := c.js.Stream(ctx, name)
-	return err == nil && stream.CachedInfo().Cluster != nil && stream.CachedInfo().Cluster.Leader == node
-}
-
-// Ready implements targets.System. It waits until each node reaches the leaders of all
-// streams and consumers, and all their replicas are current.
-func (s *system) Ready(ctx context.Context) error {
-	return s.Await(ctx, func(ctx context.Context) error {
-		for _, node := range s.Members() {
-			if err := s.checkNode(ctx, node); err != nil {
-				return deploy.NotReady(node, err)
-			}
-		}
-		return nil
-	})
-}
-
-func (s *system) checkNode(ctx context.Context, node string) error {
-	ctx, cancel := context.WithTimeout(ctx, deploy.AskTimeout)
-	defer cancel()
-	c, err := s.connect(ctx, node)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	s.SetVersion("nats", c.ConnectedServerVersion())
-	// A cluster that has lost unsynced writes may have lost whole streams. They are created
-	// again, so that the final reads can show it. Creating changes nothing that exists.
-	err = c.checkReplicas(ctx)
-	if errors.Is(err, jetstream.ErrStreamNotFound) || errors.Is(err, jetstream.ErrConsumerNotFound) {
-		s.Log.Info("creating the streams", "cause", err)
-		return cmp.Or(s.createStreams(ctx, c.js), err)
-	}
-	return err
-}
-
-func (c *conn) checkReplicas(ctx context.Context) error {
-	for _, name := range []string{logStream, queueStream} {
-		if _, err := c.streamInfo(ctx, name, allCurrent); err != nil {
-			return err
-		}
-	}
-	for key := range queue.Keys {
-		if _, err := c.consumerInfo(ctx, key, allCurrent); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func hasLeader(c *jetstream.ClusterInfo) error {
-	if c == nil || c.Leader == "" {
-		return errors.New("it has no leader")
-	}
-	return nil
-}
-
-func allCurrent(c *jetstream.ClusterInfo) error {
-	if err := hasLeader(c); err != nil {
-		return err
-	}
-	for _, r := range c.Replicas {
-		if !r.Current || r.Offline {
-			return fmt.Errorf("its replica on %s is not current", r.Name)
-		}
-	}
-	return nil
-}
-
-func (s *system) createStreams(ctx context.Context, js jetstream.JetStream) error {
-	replicas, err := strconv.Atoi(s.Spec.Levels[levelReplicas])
-	if err != nil {
-		return err
-	}
-	for _, c := range []jetstream.StreamConfig{{Name: logStream, AllowDirect: true}, {Name: queueStream, Retention: jetstream.WorkQueuePolicy}} {
-		c.Subjects, c.Replicas, c.Storage = []string{c.Name + ".*"}, replicas, jetstream.FileStorage
-		if _, err := js.CreateStream(ctx, c); err != nil {
-			return err
-		}
-	}
-	for key := range queue.Keys {
-		c := jetstream.ConsumerConfig{Durable: strconv.Itoa(key), FilterSubject: subject(queueStream, key), AckWait: ackWait, MaxAckPending: -1}
-		if _, err := js.CreateConsumer(ctx, queueStream, c); err != nil {
-			return err
-		}
-	}
-	return nil
 }

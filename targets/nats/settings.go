@@ -25,6 +25,14 @@ func scheme(targets.Spec) settings.Scheme {
 	return c
 }
 
+func thresholds() map[string][]string {
+	return map[string][]string{
+		"jetstream.max_outstanding_catchup": {"4KB", "64KB"},
+		"jetstream.max_buffered_msgs":       {"4", "32"},
+		"jetstream.meta_compact":            {"1", "8"},
+	}
+}
+
 // configuration says where the settings go, and how they are read back.
 func (s *system) configuration(spec targets.Spec) *deploy.Settings {
 	var routes []string
@@ -33,6 +41,7 @@ func (s *system) configuration(spec targets.Spec) *deploy.Settings {
 	}
 	write := func(n docker.NodeSpec, l settings.List) {
 		l = l.With(settings.Pairs("server_name="+n.Name, "jetstream.store_dir=/data",
+			fmt.Sprintf(`accounts.$SYS.users=[{"user": %q, "password": %[1]q}]`, operator),
 			"cluster.name=capstan", "cluster.port=6222", "cluster.routes=["+strings.Join(routes, ", ")+"]")...)
 		n.Server.Files = []docker.File{{Path: "/capstan/nats.conf", Mode: 0o644, Content: []byte(natsconf.Write(l))}}
 	}
