@@ -39,7 +39,7 @@ type clients struct {
 	single atomic.Bool
 	usual  usualAnswers
 	notice string // see Notice
-	// setups is the number of setup requests that have succeeded.
+	// setups is the number of setup requests that have succeeded, counting each node for those of setup-each.
 	setups int
 }
 
@@ -86,7 +86,8 @@ func (c *clients) open(ctx context.Context, node string) (io.Closer, error) {
 	if err != nil {
 		return nil, targets.NotApplied(err)
 	}
-	return &conn{s: c.s, caller: operations{h, c.s, c.commonArguments()}, connection: h, keySpace: c.keySpace}, nil
+	return &conn{s: c.s, caller: operations{h, c.s, c.commonArguments()}, connection: h, keySpace: c.keySpace,
+		session: c.newSession(h, node)}, nil
 }
 
 func (c *clients) connect(ctx context.Context, node string) (requester, error) {
@@ -158,16 +159,16 @@ const setupPatience = 10 * time.Second
 // when it is sent again, an answer of the field unmet means that its work is done.
 func (c *clients) setUp(ctx context.Context, nodes []string) error {
 	tell := deploy.LogWaiting(c.spec.Log)
-	tables, _ := c.tableRequests()
-	all := slices.Concat(c.s.setup, tables)
+	all := c.setupSteps(nodes)
 	for began, again := time.Now(), false; c.setups < len(all); {
-		err := c.askAny(ctx, nodes, all[c.setups], again)
+		next := all[c.setups]
+		err := c.askAny(ctx, next.nodes, next.request, again)
 		again = err != nil
 		if err == nil {
 			c.setups, began = c.setups+1, time.Now()
 			continue
 		}
-		err = fmt.Errorf("prepare the system: %s: %w", cmp.Or(all[c.setups].name, fmt.Sprintf("setup[%d]", c.setups)), err)
+		err = fmt.Errorf("prepare the system: %s: %w", cmp.Or(next.name, next.field), err)
 		if !mayPass(err) && time.Since(began) > setupPatience {
 			return err
 		}
@@ -179,6 +180,26 @@ func (c *clients) setUp(ctx context.Context, nodes []string) error {
 		}
 	}
 	return nil
+}
+
+// setupStep is a request that one of some nodes must accept.
+type setupStep struct {
+	*request
+	field string
+	nodes []string
+}
+
+func (c *clients) setupSteps(nodes []string) (all []setupStep) {
+	for i, q := range c.s.setupEach {
+		for _, n := range nodes {
+			all = append(all, setupStep{q, fmt.Sprintf("setup-each[%d]", i), []string{n}})
+		}
+	}
+	tables, _ := c.tableRequests()
+	for i, q := range slices.Concat(c.s.setup, tables) {
+		all = append(all, setupStep{q, fmt.Sprintf("setup[%d]", i), nodes})
+	}
+	return all
 }
 
 // cleanUp performs the requests that remove the data of the run from a system
@@ -219,6 +240,9 @@ func (c *clients) prepare(ctx context.Context, nodes []string) error {
 	}
 	if c.s.sql != nil {
 		return c.awaitTables(ctx, nodes)
+	}
+	if err := c.tryTransaction(ctx, nodes); err != nil {
+		return err
 	}
 	if c.programs == nil {
 		return c.probeOperations(ctx, nodes)
@@ -280,6 +304,12 @@ func (c *clients) commonArguments() arguments {
 	return all
 }
 
+func (c *clients) argumentsFor(node string) arguments {
+	all := arguments{nodeName: node}
+	maps.Copy(all, c.commonArguments())
+	return all
+}
+
 // askNode sends a request that is not an operation of the workload, and returns
 // the value in the answer. If `q` is nil, askNode only connects.
 func (c *clients) askNode(ctx context.Context, node string, q *request) ([]byte, error) {
@@ -294,7 +324,7 @@ func (c *clients) askNode(ctx context.Context, node string, q *request) ([]byte,
 	if q == nil {
 		return nil, nil
 	}
-	got, err := h.do(ctx, q, c.commonArguments())
+	got, err := h.do(ctx, q, c.argumentsFor(node))
 	if err == nil && got.unmet {
 		return nil, errRefused
 	}

@@ -91,6 +91,7 @@ func startStack(ctx context.Context, s *system, spec targets.Spec) (targets.Syst
 		return spec.Route(node, addr)
 	}, nil)
 	st.nodes = st.view.Nodes
+	st.offerTasks(st.view)
 	if st.startedProject == "" || st.hasData {
 		st.keySpace = newKeySpace(time.Now())
 	}

@@ -40,7 +40,7 @@ var (
 // nodeMemory is the memory of a node, unless its file says otherwise.
 const nodeMemory = 256 << 20
 
-func startContainers(ctx context.Context, s *system, spec targets.Spec) (targets.System, error) {
+func startContainers(ctx context.Context, s *system, spec targets.Spec) (*containers, error) {
 	config := deploy.Config{Target: s.name, Portable: len(s.command) > 0, Images: s.images(), Memory: nodeMemory, CPUs: 1}
 	c := &containers{s: s}
 	config.Settings = c.configuration(spec)
@@ -75,18 +75,31 @@ func startContainers(ctx context.Context, s *system, spec targets.Spec) (targets
 	if d == nil {
 		return nil, err
 	}
-	clientsOf := func(s *system) *clients {
-		return newClients(s, d.Spec, func(node string) (string, error) { return d.Addr(node, s.port) }, nil)
+	c.Deployment = d
+	c.clients = c.clientsOf(s, groups[0].names)
+	for _, g := range groups[1:] {
+		c.ofRoles = append(c.ofRoles, c.clientsOf(g.system, g.names))
 	}
-	c.Deployment, c.clients = d, clientsOf(s)
-	c.clients.nodes = groups[0].names
-	for _, r := range s.roles {
-		c.ofRoles = append(c.ofRoles, clientsOf(r.system))
-	}
-	if err == nil && s.leader != nil {
-		c.Cluster().Primaries = func(ctx context.Context) ([]string, error) { return c.primaries(ctx, groups[0].names) }
+	if err == nil {
+		c.equipCluster()
 	}
 	return c, err
+}
+
+func (c *containers) clientsOf(s *system, nodes []string) *clients {
+	by := newClients(s, c.Spec, func(node string) (string, error) { return c.Addr(node, s.port) }, nil)
+	by.nodes = nodes
+	return by
+}
+
+// equipCluster lets faults find the leader, and run the tasks of maintenance.
+func (c *containers) equipCluster() {
+	if c.s.leader != nil {
+		c.Cluster().Primaries = func(ctx context.Context) ([]string, error) { return c.primaries(ctx, c.nodes) }
+	}
+	for _, by := range append([]*clients{c.clients}, c.ofRoles...) {
+		by.offerTasks(c.Cluster())
+	}
 }
 
 // group is the nodes that clients connect to, or those of a role.

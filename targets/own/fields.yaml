@@ -27,10 +27,13 @@ file:
   operator: "`{after, because}`: the faults after which the system needs an operator, written like `except`, and why."
   repair: Why replicas may [differ until an operator repairs them](faults.md#a-system-that-stays-ill).
   setup, cleanup: "[Requests before and after the run](own.md#before-and-after-a-run)."
+  setup-each: Requests that every node gets once, before `setup`. `{node}` is its name.
+  maintenance, thresholds: "[Tasks for the fault `maintain`, and small values for settings](own.md#maintenance)."
   register, set, counter, bank, lock, ids, append, wr: The [requests](own.md#requests) of this workload.
   log, queue: Refused; these workloads need a `client`.
   ok, fail, unmet, error: "[What an answer means](own.md#what-an-answer-means)."
   sql: "`postgres` or `mysql`: all SQL workloads, without requests."
+  transactions: A collection of MongoDB that `setup` creates. capstan runs the workloads of transactions in it, without requests.
   client, workloads: The command of a [client program](own.md#a-client-program), and what it can do.
   levels: >-
     Settings with their values, the default first: `{quorum: ["false", "true"]}`. Requests use `{quorum}`, commands
@@ -38,7 +41,7 @@ file:
   variants: >-
     Changes of other fields; `null` removes one. `{quorum=true: {register: ...}}` is for a value of a level.
     `{three: {}, single: {nodes: 1}}` makes topologies, which can also change nodes, levels and promises. The first is
-    the default, and `kv.yaml/single` chooses another.
+    the default, and `kv.yaml/single` chooses another. A first one named `''` keeps the name `kv.yaml`.
   settings: "[Where the settings go](#in-settings) that `--config` and `--set` give. Roles have it too."
   claim: The promised models, also for each `LEVEL=VALUE`.
   promises: A list instead of `claim`. The first entry that fits counts.

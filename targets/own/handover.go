@@ -104,7 +104,7 @@ func takeOver(s system, spec targets.Spec) (targets.System, error) {
 		return nil, fmt.Errorf("take the clients over: %w", err)
 	}
 	c := newClients(&s, spec, func(node string) (string, error) { return spec.Handover.Addr(node, s.port) }, nil)
-	c.keySpace, c.probed = keySpace{h.Base, h.Count}, true
+	c.keySpace, c.probed, c.nodes = keySpace{h.Base, h.Count}, true, s.localNodes
 	c.single.Store(h.Single)
 	c.usual.complete, c.usual.refused = true, map[*request]string{}
 	for name, q := range s.namedRequests() {

@@ -41,6 +41,8 @@ const (
 	probeKey = perRun - 1
 	// absentKey is a key that is never written.
 	absentKey = perRun - 2
+	// The keys from ownKeys on are for such tests. Some systems keep keys and elements in one place.
+	ownKeys = perRun - 1000
 )
 
 // newKeySpace returns keys that no earlier run has used. The keys fit into 53
@@ -54,7 +56,7 @@ func (f keySpace) ownElements(all []int) []int {
 	some := []int{}
 	for _, e := range all {
 		e -= f.base
-		if e != probeKey && (f.base == 0 || e >= 0 && e < perRun) {
+		if e >= 0 && e < ownKeys || f.base == 0 && (e < 0 || e >= perRun) {
 			some = append(some, e)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/capstan-dev/capstan/internal/faultkinds"
 	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/targets"
+	"github.com/capstan-dev/capstan/targets/internal/mongowire"
 )
 
 // Target is the system that a file describes.
@@ -49,9 +50,16 @@ func (s *system) describe() targets.Topology {
 	top := targets.Topology{
 		Name: s.topology, Doc: s.about(), Nodes: s.nodes, Min: 1, Max: max(s.nodes, 9), Levels: s.levels,
 		Claims: s.claims, Conn: &conn{s: s}, Shared: s.project != nil || len(s.endpoints) > 0,
+		OpTimeout: s.opTimeout,
+	}
+	if len(s.endpoints) == 0 { // a copy of a file may point to running servers, which capstan leaves alone
+		top.Maintenance = s.taskNames()
 	}
 	if s.config != nil && s.hasImage() {
-		top.Settings, top.Claims = s.settingsScheme, s.claimsInForce
+		top.Settings, top.Claims, top.Thresholds = s.settingsScheme, s.claimsInForce, s.thresholds
+	}
+	for _, r := range s.roles {
+		top.Roles = append(top.Roles, r.name)
 	}
 	if s.sql != nil {
 		top.Conn = s.sql.conn
@@ -123,8 +131,11 @@ func (t *Target) systemFor(spec targets.Spec) (*system, error) {
 	if _, err := targets.FindTopology(t, spec); err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(t.topologies, func(s *system) bool { return s.topology == spec.Topology })
-	return t.topologies[i].at(spec.Levels)
+	return t.topology(spec.Topology).at(spec.Levels)
+}
+
+func (t *Target) topology(name string) *system {
+	return t.topologies[slices.IndexFunc(t.topologies, func(s *system) bool { return s.topology == name })]
 }
 
 // Start implements targets.Target.
@@ -146,7 +157,14 @@ func (t *Target) Start(ctx context.Context, spec targets.Spec) (targets.System, 
 	case len(s.localNodes) > 0:
 		return &inProcess{newClients(s, spec, func(node string) (string, error) { return node, nil }, nil)}, nil
 	}
-	return startContainers(ctx, s, spec)
+	c, err := startContainers(ctx, s, spec)
+	switch {
+	case c == nil:
+		return nil, err
+	case s.separatesRuns():
+		return reusable{c, t.topology(spec.Topology)}, err
+	}
+	return c, err
 }
 
 // conn is the connection of one process to one node. If `caller` is nil, conn
@@ -158,6 +176,8 @@ type conn struct {
 	keySpace
 	// If `store` is set, the connection has only this store.
 	store any
+	// session is only used if the file has the field transactions.
+	session *mongowire.Session
 }
 
 // connection carries the requests of a caller to one node.
@@ -175,6 +195,9 @@ func (c *conn) Stores() (all []any) {
 		if c.s.supportsWorkload(name) {
 			all = append(all, storeOf(name, c.caller, c.keySpace))
 		}
+	}
+	if c.s.collection != "" {
+		all = append(all, c.session)
 	}
 	return all
 }

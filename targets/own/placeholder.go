@@ -16,6 +16,9 @@ var placeholder = regexp.MustCompile(`\{(\??)([a-z_-]+)(?:\|([a-z0-9]+))?\}`)
 // already running before the run, the value is a number that no other run has.
 const runNumber = "run"
 
+// nodeName is a placeholder of the requests that are no operations, for the node that gets them.
+const nodeName = "node"
+
 // arguments maps the names of placeholders to JSON values.
 type arguments map[string]any
 

@@ -61,6 +61,7 @@ func attachPods(ctx context.Context, s *system, spec targets.Spec) (targets.Syst
 		return spec.Route(node, addr)
 	}, nil)
 	p.keySpace, p.nodes = newKeySpace(time.Now()), p.view.Nodes
+	p.offerTasks(p.view)
 	if s.leader != nil {
 		p.view.Primaries = func(ctx context.Context) ([]string, error) { return p.primaries(ctx, p.view.Nodes) }
 	}

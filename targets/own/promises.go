@@ -57,6 +57,9 @@ func (s *system) claims(spec targets.Spec) targets.Claims {
 			}
 		}
 	}
+	if s.collection != "" { // the entries for single operations say nothing about these transactions
+		all.Transactions = s.firstClaim(spec, "append").Transactions
+	}
 	return all
 }
 

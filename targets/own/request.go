@@ -48,6 +48,8 @@ type request struct {
 	// that must have a value.
 	before []step
 	needs  []string
+	// placeholders has the names of all that the request uses.
+	placeholders []string
 }
 
 var (
@@ -73,14 +75,14 @@ func (r *reader) question(f yamlnode.Field, name string, v verb) *request {
 	}
 	m := form.FindStringSubmatch(strings.TrimSpace(f.Node.Value))
 	if m == nil || v.answers != "" && !strings.ContainsAny(m[2], "!=") {
-		return r.request(f, v, nil)
+		return r.request(f, v, []string{nodeName})
 	}
 	want, ok := parseCondition(m[2])
 	if !ok {
 		r.Errorf(f, "want a condition after the arrow, like \"-> state=leader\", got %q", m[2])
 	}
 	q := &request{answers: true, want: &want}
-	r.readRequest(f, m[1], q, nil)
+	r.readRequest(f, m[1], q, []string{nodeName})
 	return q
 }
 
@@ -117,6 +119,9 @@ func (r *reader) readRequest(f yamlnode.Field, text string, q *request, known []
 		return false
 	}
 	q.needs = r.checkPlaceholders(f, text, known)
+	for _, p := range placeholder.FindAllStringSubmatch(text, -1) {
+		q.placeholders = append(q.placeholders, p[2])
+	}
 	return true
 }
 

@@ -76,8 +76,7 @@ func openMySQLTables(ctx context.Context, l link, node, schema string, levels ma
 	return myclient.NewConn(ctx, s, node, levels)
 }
 
-// readDialect reads the field sql, and adds its levels. A level of the file with the
-// same name chooses among the values.
+// readDialect reads the field sql, and adds its levels.
 func (r *reader) readDialect(f yamlnode.Field, levels *yamlnode.Field) {
 	s, name := r.s, r.Text(f)
 	s.sql = dialects()[name]
@@ -88,7 +87,13 @@ func (r *reader) readDialect(f yamlnode.Field, levels *yamlnode.Field) {
 	if s.scheme != name {
 		r.Errorf(f, "want the field url with the same protocol, like %s://user:password@${address}/database, or such endpoints", name)
 	}
-	for _, l := range s.sql.levels {
+	r.addLevels(s.sql.levels, levels)
+}
+
+// addLevels adds the levels of a built-in client. A level of the file with the same name chooses among the values.
+func (r *reader) addLevels(all []targets.Level, levels *yamlnode.Field) {
+	s := r.s
+	for _, l := range all {
 		i := slices.IndexFunc(s.levels, func(own targets.Level) bool { return own.Name == l.Name })
 		if i < 0 {
 			s.levels = append(s.levels, l)

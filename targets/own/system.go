@@ -71,10 +71,13 @@ type system struct {
 
 	ready, leader *request
 	setup         []*request // the requests to send before the run
+	setupEach     []*request // those that each node gets before them
 	cleanup       []*request // the requests to send after the run
 	claimed       []claim
 	recovery      recovery
 	levels        []targets.Level
+	tasks         map[string]task
+	thresholds    map[string][]string
 
 	// requests contains the request for each operation, by workload
 	// and verb.
@@ -83,6 +86,8 @@ type system struct {
 	headers  map[string]string
 	// If `sql` is set, it performs the operations, and the file has no requests.
 	sql *dialect
+	// If `collection` is set, capstan runs transactions of MongoDB in it.
+	collection string
 	// client is the command of a program that performs the operations. If
 	// `client` is set, the file has no requests.
 	client    []string
@@ -113,6 +118,7 @@ func ReadFileWithKinds(path string, kinds []nemesis.Kind) (*Target, error) {
 	}
 	for _, s := range all {
 		s.text = text
+		s.markLevelsOfClients()
 	}
 	return &Target{all}, nil
 }
@@ -142,20 +148,22 @@ type reader struct {
 func (r *reader) nodeFields() map[string]func(yamlnode.Field) {
 	s := r.s
 	fields := map[string]func(yamlnode.Field){
-		"image":      func(f yamlnode.Field) { s.image = r.Text(f) },
-		"build":      func(f yamlnode.Field) { s.build = r.localPath(f) },
-		"files":      func(f yamlnode.Field) { s.files = r.localFiles(f) },
-		"command":    func(f yamlnode.Field) { s.command = r.readCommand(f, r.variables) },
-		"entrypoint": func(f yamlnode.Field) { s.entrypoint = r.readCommand(f, r.variables) },
-		"env":        func(f yamlnode.Field) { s.env = r.environment(f) },
-		"data":       func(f yamlnode.Field) { s.data = r.Texts(f) },
-		"nodes":      func(f yamlnode.Field) { s.nodes = r.Integer(f, 1, 100) },
-		"port":       func(f yamlnode.Field) { s.port = r.Integer(f, 1, 65535) },
-		"memory":     func(f yamlnode.Field) { s.memory = r.size(f) },
-		"ready":      func(f yamlnode.Field) { s.ready = r.question(f, "ready", verb{}) },
-		"setup":      func(f yamlnode.Field) { s.setup = r.requestList(f, "setup") },
-		"unmet":      func(f yamlnode.Field) { s.answers.unmet = r.conditions(f, 300, 599) },
-		"headers":    func(f yamlnode.Field) { s.headers = r.readHeaders(f) },
+		"image":       func(f yamlnode.Field) { s.image = r.Text(f) },
+		"build":       func(f yamlnode.Field) { s.build = r.localPath(f) },
+		"files":       func(f yamlnode.Field) { s.files = r.localFiles(f) },
+		"command":     func(f yamlnode.Field) { s.command = r.readCommand(f, r.variables) },
+		"entrypoint":  func(f yamlnode.Field) { s.entrypoint = r.readCommand(f, r.variables) },
+		"env":         func(f yamlnode.Field) { s.env = r.environment(f) },
+		"data":        func(f yamlnode.Field) { s.data = r.Texts(f) },
+		"nodes":       func(f yamlnode.Field) { s.nodes = r.Integer(f, 1, 100) },
+		"port":        func(f yamlnode.Field) { s.port = r.Integer(f, 1, 65535) },
+		"memory":      func(f yamlnode.Field) { s.memory = r.size(f) },
+		"ready":       func(f yamlnode.Field) { s.ready = r.question(f, "ready", verb{}) },
+		"setup":       func(f yamlnode.Field) { s.setup = r.requestList(f, "setup") },
+		"setup-each":  func(f yamlnode.Field) { s.setupEach = r.requestList(f, "setup") },
+		"maintenance": func(f yamlnode.Field) { s.tasks = r.readMaintenance(f) },
+		"unmet":       func(f yamlnode.Field) { s.answers.unmet = r.conditions(f, 300, 599) },
+		"headers":     func(f yamlnode.Field) { s.headers = r.readHeaders(f) },
 	}
 	fields[settingsName] = func(yamlnode.Field) {} // it is read before the commands, which may use it
 	maps.Copy(fields, r.recipeFields())
@@ -166,22 +174,23 @@ func (r *reader) readSystem(root yamlnode.Field) {
 	s := r.s
 	fields := r.nodeFields()
 	maps.Copy(fields, map[string]func(yamlnode.Field){
-		"pods":      func(f yamlnode.Field) { s.pods = r.selector(f) },
-		"roles":     func(f yamlnode.Field) { s.roles = r.readRoles(f) },
-		"logs":      func(f yamlnode.Field) { s.logs = r.Texts(f) },
-		"cleanup":   func(f yamlnode.Field) { s.cleanup = r.requestList(f, "cleanup") },
-		"leader":    func(f yamlnode.Field) { s.leader = r.question(f, "leader", verb{answers: "the name of a node"}) },
-		"claim":     func(f yamlnode.Field) { s.claimed = r.claims(f) },
-		"promises":  func(f yamlnode.Field) { s.claimed = r.promises(f) },
-		"failover":  func(f yamlnode.Field) { s.recovery.failover = r.readFailover(f) },
-		"operator":  r.readOperator,
-		"repair":    func(f yamlnode.Field) { s.recovery.repair = r.Text(f) },
-		"about":     func(f yamlnode.Field) { s.doc = r.Text(f) },
-		"ok":        func(f yamlnode.Field) { s.answers.ok = r.conditions(f, 200, 299) },
-		"fail":      func(f yamlnode.Field) { s.answers.fail = r.conditions(f, 300, 599) },
-		"error":     func(f yamlnode.Field) { s.answers.errors = r.conditions(f, 300, 599) },
-		"client":    func(f yamlnode.Field) { s.client = r.readCommand(f, []string{"name", "address"}) },
-		"workloads": func(f yamlnode.Field) { s.workloads = r.choices(f, "workload", workloadNames()) },
+		"pods":       func(f yamlnode.Field) { s.pods = r.selector(f) },
+		"roles":      func(f yamlnode.Field) { s.roles = r.readRoles(f) },
+		"logs":       func(f yamlnode.Field) { s.logs = r.Texts(f) },
+		"cleanup":    func(f yamlnode.Field) { s.cleanup = r.requestList(f, "cleanup") },
+		"leader":     func(f yamlnode.Field) { s.leader = r.question(f, "leader", verb{answers: "the name of a node"}) },
+		"claim":      func(f yamlnode.Field) { s.claimed = r.claims(f) },
+		"promises":   func(f yamlnode.Field) { s.claimed = r.promises(f) },
+		"failover":   func(f yamlnode.Field) { s.recovery.failover = r.readFailover(f) },
+		"thresholds": func(f yamlnode.Field) { s.thresholds = r.readThresholds(f) },
+		"operator":   r.readOperator,
+		"repair":     func(f yamlnode.Field) { s.recovery.repair = r.Text(f) },
+		"about":      func(f yamlnode.Field) { s.doc = r.Text(f) },
+		"ok":         func(f yamlnode.Field) { s.answers.ok = r.conditions(f, 200, 299) },
+		"fail":       func(f yamlnode.Field) { s.answers.fail = r.conditions(f, 300, 599) },
+		"error":      func(f yamlnode.Field) { s.answers.errors = r.conditions(f, 300, 599) },
+		"client":     func(f yamlnode.Field) { s.client = r.readCommand(f, []string{"name", "address"}) },
+		"workloads":  func(f yamlnode.Field) { s.workloads = r.choices(f, "workload", workloadNames()) },
 	})
 	given := map[string]*yamlnode.Field{}
 	r.Each(root, func(name string, _, f yamlnode.Field) { given[name] = &f })
@@ -197,6 +206,7 @@ func (r *reader) readSystem(root yamlnode.Field) {
 		{"endpoints", func(f yamlnode.Field) { s.endpoints = r.urls(f); s.findScheme() }},
 		{"url", func(f yamlnode.Field) { s.url = r.readURL(f); s.findScheme() }},
 		{"sql", func(f yamlnode.Field) { r.readDialect(f, given["levels"]) }},
+		{"transactions", func(f yamlnode.Field) { r.readCollection(f, given["levels"]) }},
 	} {
 		fields[first.name] = func(yamlnode.Field) {}
 		if given[first.name] != nil {
@@ -226,6 +236,7 @@ func (r *reader) readSystem(root yamlnode.Field) {
 	if len(r.Errs) == 0 {
 		r.checkUseless(given)
 		r.checkPlace(root)
+		r.checkTasks(root)
 	}
 }
 
@@ -247,6 +258,8 @@ func (r *reader) checkUseless(given map[string]*yamlnode.Field) {
 	}{
 		{s.hasImage(), "image or build", []string{"files", "entrypoint", "command", "env", "data", "nodes", "memory", "roles"}},
 		{s.hasImage() || len(s.endpoints) > 0, "image or build", []string{settingsName}}, // a copy of a file may point to running servers
+		{s.config != nil, "the field settings", []string{"thresholds"}},
+		{len(s.client) == 0, "requests, not with a client program", []string{"transactions", "setup-each"}},
 		{len(s.endpoints) == 0, "image, build, compose or pods", []string{"port", "url"}},
 		{len(s.endpoints) == 0 && s.pods == "", "image, build or compose", []string{"logs"}},
 		{s.protocol().web, "requests over HTTP or gRPC", []string{"headers"}},
@@ -280,8 +293,10 @@ func (r *reader) check(root yamlnode.Field) {
 		r.Errorf(root, "the field port is missing: the port at which the nodes answer")
 	case s.sql != nil && len(s.requests)+len(s.client) > 0:
 		r.Errorf(root, "the field sql performs all operations; remove it, or the requests and the client program")
-	case len(s.requests) == 0 && len(s.client) == 0 && s.sql == nil:
+	case len(s.requests) == 0 && len(s.client) == 0 && s.sql == nil && s.collection == "":
 		r.Errorf(root, "nothing tells how to use the system; want at least one workload (%s) with its requests, the field sql, or a client program", strings.Join(workloadNames(), ", "))
+	case s.collection != "" && len(s.requests["append"])+len(s.requests["wr"])+len(s.requests["bank"]) > 0:
+		r.Errorf(root, "the field transactions performs append, wr and bank; remove it, or the requests of these workloads")
 	case len(s.client) > 0 && len(s.workloads) == 0:
 		r.Errorf(root, "the field workloads is missing: those that the client program can do, of %s", strings.Join(workloadNames(), ", "))
 	case len(s.client) > 0 && len(s.requests) > 0:

@@ -17,7 +17,10 @@ type variant struct {
 	fields       yamlnode.Field
 }
 
-var topologyName = regexp.MustCompile(`^[a-z][a-z0-9-]*$`)
+var smallName = regexp.MustCompile(`^[a-z][a-z0-9-]*$`)
+
+// isTopology returns true for the name of a topology. With an empty one, it has only the name of the file.
+func isTopology(name string) bool { return name == "" || smallName.MatchString(name) }
 
 // readTopologies returns a system for each variant that has a name. A file without
 // such variants has one topology, without a name.
@@ -29,7 +32,7 @@ func readTopologies(path, name string, root yamlnode.Field, kinds []nemesis.Kind
 			return
 		}
 		r.Each(variants, func(name string, _, changes yamlnode.Field) {
-			if topologyName.MatchString(name) && changes.IsMapping() {
+			if isTopology(name) && changes.IsMapping() {
 				roots, names = append(roots, overlay(root, changes, true)), append(names, name)
 			}
 		})
@@ -70,7 +73,7 @@ func (r *reader) readVariants(f yamlnode.Field, given map[string]*yamlnode.Field
 			level, value := r.setting(at, setting)
 			r.Fields(changes, fields)
 			all = append(all, variant{level, value, changes})
-		case !topologyName.MatchString(setting):
+		case !isTopology(setting):
 			r.Errorf(at, "want LEVEL=VALUE, or the name of a topology in small letters, like single")
 		case !changes.IsMapping():
 			r.Errorf(changes, "want the fields that this topology changes, or {} for none, got %s", yamlnode.Describe(changes.Node))

@@ -63,12 +63,21 @@ func (c *Conn) logIn(ctx context.Context, user *url.Userinfo) error {
 
 // Error is an error that the server has reported for a command, or for its only write.
 type Error struct {
-	Code    int    `bson:"code" json:"code"`
-	Name    string `bson:"codeName" json:"codeName"`
-	Message string `bson:"errmsg" json:"errmsg"`
+	Code    int      `bson:"code" json:"code"`
+	Name    string   `bson:"codeName" json:"codeName"`
+	Message string   `bson:"errmsg" json:"errmsg"`
+	Labels  []string `bson:"errorLabels" json:"-"`
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("%s (code %d)", e.Message, e.Code) }
+
+func (e *Error) has(label string) bool { return slices.Contains(e.Labels, label) }
+
+// NoTransactions returns true if the server, or its release, has refused a transaction as such.
+func (e *Error) NoTransactions() bool {
+	const failedToParse, illegalOperation = 9, 20
+	return e.Code == failedToParse || e.Code == illegalOperation
+}
 
 // NoPrimary returns true if the command needs a primary, or a replica set that is complete.
 func (e *Error) NoPrimary() bool {

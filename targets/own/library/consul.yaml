@@ -30,7 +30,9 @@ register:
     - '{now} = {old}'
     - PUT /v1/kv/kv/{key}?cas={index} {new}
 set:
-  add: PUT /v1/kv/set/{element} {element}
-  read: GET /v1/kv/set/?recurse&{read} -> [].Value|base64
+  add: PUT /v1/kv/set{run}/{element} {element}
+  read: GET /v1/kv/set{run}/?recurse&{read} -> [].Value|base64
 ok: =true
 unmet: =false
+maintenance: {backup: GET /v1/snapshot}
+thresholds: {raft_snapshot_threshold: [16, 256], raft_snapshot_interval: 1s, raft_trailing_logs: 16}

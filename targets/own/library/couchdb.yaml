@@ -41,3 +41,5 @@ set:
   add: PUT /kv/{element} {}
   read: GET /kv/_all_docs -> rows[].id
 unmet: error=file_exists
+maintenance: {compact: 'POST /kv/_compact {}', sync-shards: 'POST /kv/_sync_shards {}'}
+thresholds: {couchdb.btree_chunk_size: 256}

@@ -25,3 +25,7 @@ set: # the range from "0" to ":" has all keys that begin with a digit
   add: 'POST /v3/kv/put {"key": {element|base64}}'
   read: 'POST /v3/kv/range {"key": "MA==", "range_end": "Og==", "keys_only": true, "serializable": {serializable|raw}} -> kvs[].key?|base64'
 unmet: "!succeeded"
+maintenance:
+  compact: ['POST /v3/kv/range {"key": "MA=="} -> revision=header.revision', 'POST /v3/kv/compaction {"revision": {revision}, "physical": true}']
+  defragment: POST /v3/maintenance/defragment {}
+thresholds: {snapshot-count: [10, 100]}

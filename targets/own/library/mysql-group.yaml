@@ -49,3 +49,6 @@ promises:
     also:
       - {when: {consistency: [BEFORE, BEFORE_AND_AFTER], read: primary}, model: linearizable, source: *waits, condition: 'A transaction waits until its member has applied all earlier ones, so it reads the latest value.'}
       - {model: read-committed, source: *levels, except: *deaths, condition: 'Nobody reads what is not committed. A majority has each commit, at first only in memory.'}
+maintenance:
+  optimize: {on: leader, request: 'OPTIMIZE TABLE capstan_{run}.registers, capstan_{run}.lists'}
+thresholds: {max_binlog_size: [4096, 65536], binlog_cache_size: 4096}

@@ -37,5 +37,7 @@ register:
     - '{now} = {old}'
     - $KV.kv.{key} Nats-Expected-Last-Subject-Sequence:{seq} {new}
 unmet: [error.err_code=10071, error.err_code=10164] # the key has another sequence number
+maintenance: {step-down: $JS.API.STREAM.LEADER.STEPDOWN.KV_kv}
+thresholds: {jetstream.max_outstanding_catchup: [4KB, 64KB]}
 variants:
   read=leader: {register: {read: '$JS.API.STREAM.MSG.GET.KV_kv {"last_by_subj": "$KV.kv.{key}"} -> message.data|base64'}}

@@ -20,8 +20,10 @@ leader: ROLE -> =master
 promises:
   - {source: 'Valkey documentation, "Replication"', condition: 'Replication is asynchronous, so a failover may lose acknowledged writes.'}
 register: {read: 'GET {key}', write: 'SET {key} {value}', cas: 'SET {key} {new} IFEQ {old}'}
-set: {add: 'SADD set {element}', read: SMEMBERS set}
-counter: {add: 'INCRBY counter {delta}', read: GET counter}
+set: {add: 'SADD set{run} {element}', read: 'SMEMBERS set{run}'}
+counter: {add: 'INCRBY counter{run} {delta}', read: 'GET counter{run}'}
+maintenance: {snapshot: BGSAVE SCHEDULE, rewrite-aof: BGREWRITEAOF}
+thresholds: {auto-aof-rewrite-min-size: [16kb, 256kb], repl-backlog-size: 16kb, set-max-intset-entries: 8}
 variants:
   sentinel:
     nodes: 3

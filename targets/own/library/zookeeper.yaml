@@ -26,7 +26,7 @@ settings: # ZooKeeper takes any name, and reports only a few
     standaloneEnabled, reconfigEnabled, tcpKeepAlive, skipACL, maxCnxns, 'localSessions*', 'fsync.*', 'commit*', 'flushDelay', maxBatchSize, 'digest.*', 'audit.*']
 leader: srvr -> Mode=leader
 failover: {time: 4s, setting: tickTime, unit: 8ms}
-setup: create /set
+setup: create /set{run}
 levels: {read: [local, sync]}
 promises:
   - model: sequential
@@ -38,7 +38,10 @@ register:
   write: put /{key} {value}
   cas: ['sync /', 'get /{key} -> now=data version=version', '{now} = {old}', 'set /{key} {new} {version}']
 set:
-  add: create /set/{element}
-  read: ls /set -> children
+  add: create /set{run}/{element}
+  read: ls /set{run} -> children
 variants:
-  read=sync: {register: {read: ['sync /', 'get /{key} -> data']}, set: {read: ['sync /', 'ls /set -> children']}}
+  read=sync: {register: {read: ['sync /', 'get /{key} -> data']}, set: {read: ['sync /', 'ls /set{run} -> children']}}
+maintenance:
+  purge: {command: [sh, -c, 'java -Xmx64m -XX:TieredStopAtLevel=1 -cp "lib/*:$(ls /usr/share/java/*.jar | grep -E ''zookeeper|metrics-core|snappy|slf4j-(api|simple)'' | tr ''\n'' :)" org.apache.zookeeper.server.PurgeTxnLog /data -n 3']}
+thresholds: {snapCount: [20, 200], commitLogCount: 10, preAllocSize: 64}
