@@ -53,6 +53,7 @@ func (Target) Topologies() []targets.Topology {
 		return targets.Topology{
 			Name: name, Doc: doc, Nodes: nodes, Min: least, Max: most,
 			Faults: faults, Conn: (*Conn)(nil), Claims: claims, Settings: scheme, Levels: append(clientLevels(), serverLevels()...),
+			Maintenance: taskNames(), Thresholds: thresholds(),
 			Recovery: func(targets.Spec) targets.Recovery { return targets.Recovery{Repair: repair} },
 		}
 	}
@@ -69,7 +70,7 @@ func (Target) Topologies() []targets.Topology {
 // linearizability only for these transactions, and only they offer a
 // compare-and-set.
 func clientLevels() []targets.Level {
-	return []targets.Level{
+	levels := []targets.Level{
 		{Name: levelRead, Doc: "consistency level of reads; the serial ones read registers and lists by Paxos, and all else at QUORUM or LOCAL_QUORUM",
 			Values: []string{serial, localSerial, "ONE", "TWO", "QUORUM", "LOCAL_ONE", "LOCAL_QUORUM", "EACH_QUORUM", "ALL"}},
 		{Name: levelWrite, Doc: "consistency level of writes; the serial ones write registers and lists by lightweight transactions, and all else at QUORUM or LOCAL_QUORUM",
@@ -82,6 +83,10 @@ func clientLevels() []targets.Level {
 			Values: []string{"rows", "collection"}},
 		{Name: levelRepair, Doc: "whether a read that finds replicas differ repairs them before it answers", Values: []string{"blocking", "none"}},
 	}
+	for i := range levels {
+		levels[i].OfClients = true // read_repair belongs to the tables of a run
+	}
+	return levels
 }
 
 // serverLevels returns the levels that are only possible if capstan starts the

@@ -57,7 +57,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	}
 	s.Deployment = d
 	if err == nil {
-		s.Cluster().Members = s.members()
+		s.Cluster().Members, s.Cluster().Maintenance = s.members(), s.tasks()
 		s.Cluster().Why["Primaries"] = "Cassandra has no leader: every node takes requests"
 	}
 	return s, err
@@ -81,11 +81,19 @@ type system struct {
 	schemaWait time.Duration
 }
 
-var _ targets.Reusable = (*system)(nil)
+var _ targets.Tunable = (*system)(nil)
 
 // Fresh implements targets.Reusable.
-func (s *system) Fresh() targets.System {
-	return &system{Deployment: s.Deployment, ring: s.ring, keyspace: deploy.PlaceName()}
+func (s *system) Fresh() targets.System { return s.FreshAt(s.Spec.Levels) }
+
+// FreshAt implements targets.Tunable.
+func (s *system) FreshAt(levels map[string]string) targets.System {
+	s.Spec.Levels = levels
+	next := &system{Deployment: s.Deployment, ring: s.ring, keyspace: deploy.PlaceName()}
+	if s.Cluster().Maintenance != nil {
+		s.Cluster().Maintenance = next.tasks()
+	}
+	return next
 }
 
 func nodes(spec targets.Spec, r ring, image docker.ImageFacts) []docker.NodeSpec {

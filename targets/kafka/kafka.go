@@ -3,6 +3,8 @@
 package kafka
 
 import (
+	"maps"
+	"slices"
 	"strconv"
 	"time"
 
@@ -41,6 +43,8 @@ func (Target) Topologies() []targets.Topology {
 		Faults: append(targets.NetworkFaults(), targets.ContainerFaults()...), Conn: (*conn)(nil), Claims: promises().Claims, Settings: scheme,
 		DefaultFaults: failover.Faults(),
 		Recovery:      failover.Timeout{Setting: "broker.session.timeout.ms", Unit: "ms", Usual: 4 * time.Second}.Recovery,
+		Maintenance:   slices.Sorted(maps.Keys(new(system).tasks())),
+		Thresholds:    thresholds(),
 		Levels: []targets.Level{
 			{Name: levelAcks, Doc: "who has a message when it is acknowledged: all replicas that are in sync, or the leader", Values: []string{"all", "1"}},
 			{Name: levelProducer, Doc: "plain: sends once; retrying: sends again if the broker reports a passing error; idempotent: does so with sequence numbers; transactional: also in transactions",

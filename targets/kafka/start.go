@@ -77,6 +77,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	s.Deployment = d
 	if err == nil {
 		s.Cluster().Primaries = func(ctx context.Context) ([]string, error) { return s.FindNodes(ctx, s.Members(), s.leads) }
+		s.Cluster().Maintenance = s.tasks()
 	}
 	return s, err
 }

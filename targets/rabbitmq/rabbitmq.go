@@ -42,6 +42,7 @@ func (Target) Doc() string { return "RabbitMQ 4, quorum queues and streams, in D
 const (
 	port, httpPort = 5672, 15672
 	levelConfirms  = "confirms"
+	rebalance      = "rebalance"
 )
 
 // Topologies implements targets.Target.
@@ -51,6 +52,8 @@ func (Target) Topologies() []targets.Topology {
 		Faults: append(targets.NetworkFaults(), targets.ContainerFaults()...), Conn: (*conn)(nil), Claims: promises().Claims, Settings: scheme,
 		DefaultFaults: failover.Faults(),
 		Recovery:      recovery,
+		Maintenance:   []string{rebalance},
+		Thresholds:    map[string][]string{"raft.wal_max_size_bytes": {"65536"}, "raft.segment_max_entries": {"32"}},
 		Levels: []targets.Level{
 			{Name: levelConfirms, Doc: "whether a publisher waits until the server confirms its message", Values: []string{"on", "off"}},
 		},
@@ -120,6 +123,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	s.Deployment = d
 	if err == nil {
 		s.Cluster().Primaries = func(ctx context.Context) ([]string, error) { return s.FindNodes(ctx, s.Members(), s.leads) }
+		s.Cluster().Maintenance = map[string]func(context.Context, string) (string, error){rebalance: s.rebalance}
 	}
 	return s, err
 }
@@ -150,9 +154,18 @@ func nodes(n int, image string) []docker.NodeSpec {
 func queueName(key int) string  { return "queue-" + strconv.Itoa(key) }
 func streamName(key int) string { return "log-" + strconv.Itoa(key) }
 
-// get asks the HTTP API of a node.
+// rebalance spreads the leaders of the queues over the nodes. The server does so after its answer.
+func (s *system) rebalance(ctx context.Context, node string) (string, error) {
+	return "the server has begun to spread the leaders", s.ask(ctx, node, http.MethodPost, "rebalance/queues", nil)
+}
+
 func (s *system) get(ctx context.Context, node, path string, answer any) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://guest:guest@"+node+"/api/"+path, nil)
+	return s.ask(ctx, node, http.MethodGet, path, answer)
+}
+
+// ask calls the HTTP API of a node.
+func (s *system) ask(ctx context.Context, node, method, path string, answer any) error {
+	req, err := http.NewRequestWithContext(ctx, method, "http://guest:guest@"+node+"/api/"+path, nil)
 	if err != nil {
 		return err
 	}
@@ -162,8 +175,11 @@ func (s *system) get(ctx context.Context, node, path string, answer any) error {
 		return err
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("get %s: %s", path, resp.Status)
+	if resp.StatusCode/100 != 2 {
+		return fmt.Errorf("%s %s: %s", strings.ToLower(method), path, resp.Status)
+	}
+	if answer == nil {
+		return nil
 	}
 	return json.NewDecoder(resp.Body).Decode(answer)
 }

@@ -26,6 +26,6 @@ if [ ! -s "$conf" ]; then
 fi
 cd /data
 case $ROLE in
-sentinel) exec redis-sentinel "$conf" ;;
+sentinel) exec redis-server "$conf" --sentinel ;;
 *) exec redis-server "$conf" ;;
 esac

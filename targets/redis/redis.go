@@ -48,6 +48,7 @@ func (Target) Topologies() []targets.Topology {
 		{
 			Name: sentinel, Doc: "a primary with asynchronous replicas, and three sentinels s1 to s3 for automatic failover",
 			Nodes: 3, Min: 2, Max: 5, Faults: replicated, Conn: (*Conn)(nil), Claims: claims, Settings: scheme,
+			Maintenance: taskNames(), Thresholds: thresholds(),
 			DefaultFaults: failover.Faults(),
 			Recovery:      failover.Timeout{Setting: "down-after-milliseconds", Unit: "ms", Usual: 2 * time.Second}.Recovery,
 			Levels:        []targets.Level{reads(), waits("0", "1", "2"), minReplicas(), fsync(), fencing()},
@@ -55,6 +56,7 @@ func (Target) Topologies() []targets.Topology {
 		{
 			Name: sharded, Doc: "Redis Cluster with three shards of two nodes; a hash tag puts all keys into the shard of n1 and n4, which clients connect to; the other nodes only vote",
 			Nodes: 6, Min: 6, Max: 6, Faults: replicated, Conn: (*Conn)(nil), Claims: claims, Settings: scheme,
+			Maintenance: taskNames(), Thresholds: thresholds(),
 			DefaultFaults: failover.Faults(),
 			Recovery:      failover.Timeout{Setting: "cluster-node-timeout", Unit: "ms", Usual: 2 * time.Second}.Recovery,
 			Levels:        []targets.Level{reads(), waits("0", "1"), minReplicas(), fsync(), fencing()},
@@ -62,11 +64,13 @@ func (Target) Topologies() []targets.Topology {
 		{
 			Name: single, Doc: "one server",
 			Nodes: 1, Min: 1, Max: 1, Faults: alone, Conn: (*Conn)(nil), Claims: claims, Settings: scheme,
+			Maintenance: taskNames(), Thresholds: thresholds(),
 			Levels: []targets.Level{fsync(), fencing()},
 		},
 		{
 			Name: redlock, Doc: "independent lock servers, of which a majority grants a lock, and the node store with the data that the locks protect; each client connects to all",
 			Nodes: 5, Min: 3, Max: 7, Faults: several, Conn: (*Redlock)(nil), Claims: claims, Settings: scheme,
+			Maintenance: taskNames(), Thresholds: thresholds(),
 			DefaultFaults: []string{"clients"}, // the servers do not talk to each other
 			Levels: []targets.Level{
 				{Name: levelAOF, Doc: "whether the lock servers keep a log on disk; without it, a restarted server has forgotten all locks", Values: []string{"yes", "no"}},
@@ -80,14 +84,14 @@ func (Target) Topologies() []targets.Topology {
 func reads() targets.Level {
 	return targets.Level{
 		Name: levelRead, Doc: "primary: a replica refuses reads; replica: every node answers from its own copy",
-		Values: []string{"primary", readReplica},
+		Values: []string{"primary", readReplica}, OfClients: true,
 	}
 }
 
 func waits(values ...string) targets.Level {
 	return targets.Level{
 		Name: levelWait, Doc: "how many replicas a write waits for, by WAIT; if fewer confirm it within half a second, the outcome is unknown",
-		Values: values,
+		Values: values, OfClients: true,
 	}
 }
 
@@ -108,6 +112,6 @@ func fsync() targets.Level {
 func fencing() targets.Level {
 	return targets.Level{
 		Name: lock.Fencing, Doc: "whether the data that a lock protects is read and written with a fencing token",
-		Values: []string{lock.NoFencing, lock.FencingToken},
+		Values: []string{lock.NoFencing, lock.FencingToken}, OfClients: true,
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/deploy"
+	"github.com/capstan-dev/capstan/targets/internal/packaged"
 	"github.com/capstan-dev/capstan/targets/internal/releases"
 )
 
@@ -36,16 +37,21 @@ var imageFiles embed.FS
 //go:embed entry.sh
 var entry []byte
 
-func image() docker.Image {
+// image returns the image for a release, or the default for "". Debian has only one, so the others come from conda-forge.
+func image(version string) docker.Image {
 	files, err := fs.Sub(imageFiles, "image")
 	if err != nil {
 		panic("redis: embedded image files: " + err.Error())
 	}
-	return docker.Image{Ref: "redis:7", Variable: "CAPSTAN_REDIS_IMAGE", Name: "capstan-redis", Files: files}
+	official := docker.Image{Ref: "redis:7", Variable: "CAPSTAN_REDIS_IMAGE", Name: "capstan-redis", Files: files}
+	if version == "" {
+		return official
+	}
+	return packaged.Conda(official, "redis-server", version, "RUN useradd --system redis && install -d -o redis -g redis /data")
 }
 
 // Images implements targets.Images.
-func (Target) Images() []docker.Image { return []docker.Image{image()} }
+func (Target) Images() []docker.Image { return []docker.Image{image("")} }
 
 // Start implements targets.Target.
 func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, error) {
@@ -61,7 +67,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	s := &system{}
 	roles, serving := nodeLayout(spec)
 	d, err := deploy.Start(ctx, spec, deploy.Config{
-		Target: t.Name(), Portable: true, Images: map[string]docker.Image{"redis": image()},
+		Target: t.Name(), Portable: true, Images: map[string]docker.Image{"redis": image(spec.Version)},
 		Nodes: func(images map[string]docker.ImageFacts) []docker.NodeSpec { return nodes(spec, images["redis"]) },
 		Roles: roles, Serving: serving,
 		Memory: memory, CPUs: cpus, Now: s.nodeTime, Settings: s.configuration(spec),
@@ -74,7 +80,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 		if spec.Topology != redlock {
 			s.Cluster().Primaries = s.primaries
 		}
-		s.Cluster().Members = s.members()
+		s.Cluster().Members, s.Cluster().Maintenance = s.members(), s.tasks()
 	}
 	return s, err
 }
@@ -86,12 +92,16 @@ type system struct {
 }
 
 var (
-	_ targets.Reusable  = (*system)(nil)
+	_ targets.Tunable   = (*system)(nil)
 	_ targets.Endpoints = (*system)(nil)
 )
 
 // Fresh implements targets.Reusable.
-func (s *system) Fresh() targets.System {
+func (s *system) Fresh() targets.System { return s.FreshAt(s.Spec.Levels) }
+
+// FreshAt implements targets.Tunable.
+func (s *system) FreshAt(levels map[string]string) targets.System {
+	s.Spec.Levels = levels
 	return &system{Deployment: s.Deployment, formed: s.formed, run: deploy.PlaceName() + ":"}
 }
 
