@@ -25,7 +25,7 @@ const closeTimeout = 2 * time.Minute
 func (r *running) boot(ctx context.Context) error {
 	r.announceStart()
 	sys, isNew, err := r.startCluster(ctx)
-	r.system = sys
+	r.system, r.isReused = sys, !isNew
 	if what := borrowed(sys); what != "" {
 		r.phase("%s is running already, so this run uses its containers as they are", what)
 	}
@@ -194,7 +194,7 @@ func (r *running) takeDown() error {
 	} else {
 		r.phase("taking the cluster down")
 	}
-	return closeSystem(ctx, sys)
+	return r.Reuse.remove(ctx, sys)
 }
 
 // syncDisks makes the installation of a system durable. A real machine has written it back

@@ -156,8 +156,8 @@ type running struct {
 	// faults has its events so far. Only the early judge uses promised.
 	faults   faultLog
 	promised knownPromises
-	// reusable is true if the run has left the cluster as it was.
-	reusable bool
+	// isReused is true if an earlier run has started the cluster. reusable is true if the run has left it as it was.
+	isReused, reusable bool
 	// versions contains the versions that the running system reports.
 	versions map[string]string
 	// inForce has the settings that it reports. For `planned`, see plan.Info.

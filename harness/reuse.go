@@ -20,7 +20,12 @@ type Reuse struct {
 	// name nodes then mean something else than in a new cluster.
 	AnyPrimary bool
 
+	// Overlap lets the next cluster start while the last one is removed. Close then waits for that, and returns its error.
+	Overlap bool
+
 	kept keptCluster
+	// removed is not nil while a cluster is being removed.
+	removed chan error
 }
 
 // keptCluster is the cluster that Reuse keeps. The next run can use the cluster only if it makes
@@ -95,7 +100,9 @@ func (u *Reuse) takeCluster(ctx context.Context, s Experiment) (targets.System, 
 			return next, nil
 		}
 	}
-	return nil, u.Close(ctx)
+	sys := u.kept.system
+	u.forgetCluster()
+	return nil, u.remove(ctx, sys)
 }
 
 // keepCluster keeps a new cluster for the next run, if the cluster is ready. Pods of
@@ -130,11 +137,31 @@ func (u *Reuse) forgetCluster() {
 // Close removes the cluster that is left.
 func (u *Reuse) Close(ctx context.Context) error {
 	if !u.HasCluster() {
-		return nil
+		return u.awaitRemoval()
 	}
 	sys := u.kept.system
 	u.forgetCluster()
-	return closeSystem(ctx, sys)
+	return errors.Join(closeSystem(ctx, sys), u.awaitRemoval())
+}
+
+// remove removes a cluster, or begins to. The error may be that of the cluster before.
+func (u *Reuse) remove(ctx context.Context, sys targets.System) error {
+	if u == nil || !u.Overlap {
+		return closeSystem(ctx, sys)
+	}
+	err, removed := u.awaitRemoval(), make(chan error, 1)
+	u.removed = removed
+	go func() { removed <- closeSystem(ctx, sys) }()
+	return err
+}
+
+func (u *Reuse) awaitRemoval() error {
+	if u == nil || u.removed == nil {
+		return nil
+	}
+	removed := u.removed
+	u.removed = nil
+	return <-removed
 }
 
 func closeSystem(ctx context.Context, sys targets.System) error {

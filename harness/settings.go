@@ -191,7 +191,7 @@ func (r *running) adoptSettings(ctx context.Context) error {
 	}
 	planned := r.Plan.YAML()
 	if found.Levels != nil {
-		r.Plan.Level = found.Levels
+		r.Plan.Level = r.withClientLevels(found.Levels)
 	}
 	if found.Image != "" {
 		r.Plan.Image, r.Plan.Version = found.Image, ""
@@ -204,4 +204,23 @@ func (r *running) adoptSettings(ctx context.Context) error {
 		return withCause(BadData, fmt.Errorf("save plan: %w", err))
 	}
 	return withCause(BadPlan, checkSupport(r.Workload, r.Topology, r.Plan))
+}
+
+// withClientLevels corrects the levels that a cluster reports. If an earlier run has started it, it
+// knows only the levels of that run's clients.
+func (r *running) withClientLevels(reported map[string]string) map[string]string {
+	if !r.isReused {
+		return reported
+	}
+	levels := maps.Clone(reported)
+	for _, l := range r.Topology.Levels {
+		if _, isTunable := r.system.(targets.Tunable); !l.OfClients || !isTunable {
+			continue
+		}
+		delete(levels, l.Name)
+		if value, has := r.Plan.Level[l.Name]; has {
+			levels[l.Name] = value
+		}
+	}
+	return levels
 }

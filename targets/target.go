@@ -136,6 +136,8 @@ type Level struct {
 	Workload string
 	// OfClients is true if only the clients and their data depend on the level, see Tunable.
 	OfClients bool
+	// Hardest, if set, is the value that asks most of the servers under faults. A hunt prefers it.
+	Hardest string
 	// Fixed is true if a hunt leaves the level alone, because another value is another system, or another question.
 	Fixed bool
 }

@@ -85,7 +85,11 @@ const maxFailures = 3
 
 // Search makes runs until their number is o.Runs, or o.Each.Stop ends.
 func (h *Hunt) Search(ctx context.Context, o Options) (err error) {
-	o.Each.Reuse = &harness.Reuse{AnyPrimary: h.swarm != nil && h.first.AnyFaults}
+	top := h.first.Topology
+	o.Each.Reuse = &harness.Reuse{
+		AnyPrimary: h.swarm != nil && h.first.AnyFaults,
+		Overlap:    h.swarm != nil && !top.Shared && !top.Pods && !plan.IsFileName(h.first.Plan.Target), // a file may name fixed ports
+	}
 	defer func() { err = errors.Join(err, o.Each.Reuse.Close(ctx)) }()
 	h.Options = o
 	if o.Each.Stop.Err() != nil {

@@ -114,7 +114,8 @@ func (s savedState) effort() string {
 }
 
 func (s savedState) tried() overview.Table {
-	t := overview.Table{Title: "What was tried", Note: s.effort(), Columns: []string{"choice", "runs, and in brackets their successful operations"}}
+	t := overview.Table{Title: "What was tried", Note: s.effort(),
+		Columns: []string{"choice", "runs, and in brackets their successful operations"}}
 	for _, dimension := range s.Swarm.Dimensions() {
 		tallies := s.Swarm.Tried[dimension]
 		values := slices.DeleteFunc(slices.Sorted(maps.Keys(tallies)), func(v string) bool { return tallies[v] == nil || tallies[v].Runs == 0 })

@@ -28,7 +28,7 @@ func Levels() []targets.Level {
 	return []targets.Level{
 		{Name: levelRead, Doc: "the read concern of transactions", Values: []string{"snapshot", "majority", "local"}},
 		{Name: levelWrite, Doc: "the write concern of transactions", Values: []string{"majority", "1"}},
-		{Name: levelCommit, Values: []string{repeat, loseAnswers, once},
+		{Name: levelCommit, Values: []string{repeat, loseAnswers, once}, Hardest: loseAnswers,
 			Doc: "repeat: as MongoDB's drivers do, send a commit again on new connections until a server tells its result; " +
 				"lose-answers: also after half of the commits of writes, as if the network had lost their answers"},
 	}

@@ -26,7 +26,7 @@ type aim struct {
 func contention() aim {
 	return aim{
 		name: "contention", prefersSpeed: true, least: 1,
-		workloads: map[string]float64{"append": 6, "predicate": 2, "register": 2, "lock": 5, "watch": 5},
+		workloads: map[string]float64{"append": 6, "predicate": 2, "register": 2, "lock": 6, "watch": 8},
 		rates:     []option{{"0", 8}, {"1000", 1}},
 	}
 }
@@ -86,6 +86,9 @@ func (d *drawing) chooseAim() (aim, bool) {
 	}
 	var options []option
 	for i, a := range all {
+		if a.name == edges().name && !d.hasSharpEdge() {
+			weights[i] /= 5
+		}
 		if slices.ContainsFunc(d.topologies, func(t *topology) bool { return d.suits(t, a) }) {
 			options = append(options, option{a.name, weights[i]})
 		}

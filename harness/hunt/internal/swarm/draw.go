@@ -148,6 +148,9 @@ func (d *drawing) drawWorkload() bool {
 		if a.prefersSpeed && t.hasParts() && isTransactional(w) {
 			weight *= weight * 2 // the workloads that see most get the forms first
 		}
+		if len(t.Roles) > 0 && isTransactional(w) { // its transactions span servers that can fail apart
+			weight *= 5
+		}
 		if e := d.visit.edge; e == nil || e.workloads[w.Name()] {
 			options = append(options, option{w.Name(), weight})
 		}
@@ -164,7 +167,9 @@ func (d *drawing) drawWorkload() bool {
 func (d *drawing) drawServers() {
 	v, before := d.visit, len(d.picks)
 	d.drawLevels(false)
-	if _, hasRun := d.memory.Boots[v.topology.target]; hasRun && v.edge == nil && d.chance(0.6) {
+	// Thresholds may hide what happens at the defaults, so these come first.
+	size := d.chooseHidden(d.scope(), "thresholds", []option{{usual, 3}, {"small", 2}})
+	if _, hasRun := d.memory.Boots[v.topology.target]; hasRun && v.edge == nil && size != usual {
 		d.drawThresholds()
 	}
 	v.cluster.Level, v.cluster.Set = d.plan.Level, d.plan.Set
@@ -201,7 +206,7 @@ func (d *drawing) drawLoad() {
 		n, _ := strconv.Atoi(v)
 		p.Concurrency = max(n, d.visit.cluster.Nodes, p.ClientsFrom) // each node needs a client
 	})
-	field(ofTurnover, []option{{usual, 3}, {"4", 1}, {"16", 1.5}, {"256", 0.5}}, func(v string) { p.OpsPerKey, _ = strconv.Atoi(v) })
+	field(ofTurnover, []option{{usual, 6}, {"4", 1}, {"16", 1.5}, {"256", 0.5}}, func(v string) { p.OpsPerKey, _ = strconv.Atoi(v) })
 	if needs := d.visit.topology.OpTimeout; needs == nil || needs(targets.Spec{Workload: p.Workload, Levels: d.levels}) == 0 {
 		field(ofTimeout, []option{{"1s", 3}, {"3s", 1}}, func(v string) { p.OpTimeout, _ = time.ParseDuration(v) })
 	}

@@ -17,7 +17,9 @@ type edge struct {
 	kind     nemesis.Kind
 	// together is true if the fault ends the promise only beside another fault.
 	together bool
-	weight   float64
+	// isSharp is true if the promise outlasts the fault of one node, so that users count on their copies.
+	isSharp bool
+	weight  float64
 	// workloads has those whose promise ends here.
 	workloads map[string]bool
 }
@@ -30,6 +32,13 @@ const ofEdge = "edge"
 func (d *drawing) isOpen(e edge) bool {
 	tried := d.memory.Decks[pick{dimension: ofEdge, value: e.name}.deckKey()]
 	return tried == nil || tried.Runs < edgeTries
+}
+
+// hasSharpEdge returns true if an edge is left at which copies on other nodes do not help.
+func (d *drawing) hasSharpEdge() bool {
+	return slices.ContainsFunc(d.topologies, func(t *topology) bool {
+		return d.suits(t, edges()) && slices.ContainsFunc(t.edges, func(e edge) bool { return e.isSharp && d.isOpen(e) })
+	})
 }
 
 func (d *drawing) chooseEdge() *edge {
@@ -96,7 +105,8 @@ func edgesOf(c targets.Claim, kinds []nemesis.Kind, nodes int) (all []edge) {
 			}
 			e := edge{kind: kinds[i], together: len(extent.With) > 0 && nodes >= 3, weight: 1}
 			e.name = fmt.Sprint(e.kind.Name, " ", e.together)
-			switch { // users count on their copies
+			e.isSharp = e.together || extent.Nodes > 1
+			switch {
 			case e.together:
 				e.weight *= 6
 			case extent.Nodes > 1:

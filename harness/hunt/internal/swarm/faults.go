@@ -97,7 +97,7 @@ func (d *drawing) chooseVictims(k nemesis.Kind) string {
 	}
 	options := []option{{"one", 3}, {"minority", 0.5}}
 	for _, role := range t.Roles {
-		options = append(options, option{role, 4})
+		options = append(options, option{role, 10})
 	}
 	if t.namesPrimary() {
 		options = append(options, option{"primary", 4}, option{"non-primary", 0.5})

@@ -138,6 +138,8 @@ func (d *drawing) valuesOf(l targets.Level, ranks []int) (options []option) {
 	}
 	for i, o := range options {
 		switch others := float64(len(options) - 1); {
+		case o.value == l.Hardest && len(d.visit.aim.threats) > 0:
+			options[i].weight *= 8 * others
 		case o.value != t.first.Plan.Level[l.Name]:
 		case matters:
 			options[i].weight *= 1.3 // most users run the default

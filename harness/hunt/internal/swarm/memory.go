@@ -106,7 +106,8 @@ func ofLevel(name string) string { return "level " + name }
 
 // Dimensions returns the keys of Tried in the order in which a run draws them.
 func (m *Memory) Dimensions() []string {
-	order := []string{ofAim, ofTopology, ofNodes, ofWorkload, "", ofThreshold, ofFault, ofTask, ofRate, ofClients, ofTurnover, ofPause, ofTimeout}
+	order := []string{ofAim, ofTopology, ofNodes, ofWorkload, "",
+		ofThreshold, ofFault, ofTask, ofRate, ofClients, ofTurnover, ofPause, ofTimeout}
 	place := func(dimension string) int {
 		if i := slices.Index(order, dimension); i >= 0 {
 			return i

@@ -175,8 +175,14 @@ func (d *drawing) addDeaths(s *script, k nemesis.Kind) {
 		lead = time.Second
 		text = fmt.Sprintf("clients(all, way=out) + %v %s", lead, text)
 	}
+	if roles := d.visit.topology.Roles; way == plainly && len(roles) > 1 && slices.Contains(roles, victims) {
+		others := slices.DeleteFunc(slices.Clone(roles), func(role string) bool { return role == victims })
+		text = fmt.Sprintf("mix(%s, %s)", text, d.text(k, others[d.rng.IntN(len(others))]))
+	}
 	stopsAll := victims == "all" || victims == "majority"
 	switch spec := d.visit.topology.first.Spec("", nil); {
+	case d.visit.topology.isAlone(d.visit.cluster.Nodes):
+		s.recur(text, down/2, lead+pause, 6)
 	case stopsAll && d.visit.topology.RecoveryOf(spec).Operator != "":
 		s.atEnd(text, down, lead)
 	case stopsAll || victims == "primary":
@@ -191,15 +197,15 @@ func (d *drawing) chooseWay(k nemesis.Kind) string {
 	if len(k.Params) != 1 || k.Effects&nemesis.EndsServer == 0 {
 		return plainly
 	}
-	options := []option{{plainly, 3}}
+	options := []option{{plainly, 4}}
 	offer := func(way string, weight float64, possible bool) {
 		if possible {
 			options = append(options, option{way, weight})
 		}
 	}
-	offer(held, 6, d.offers(breakpoint) && threatOf(k) == serverDeaths)
-	offer(slowDisk, 4, d.offers("disk-slow") && threatOf(k) == powerFailures)
-	offer(unanswered, 1.5, d.offers("clients"))
+	offer(held, 9, d.offers(breakpoint) && threatOf(k) == serverDeaths)
+	offer(slowDisk, 1.5, d.offers("disk-slow") && threatOf(k) == powerFailures)
+	offer(unanswered, 1, d.offers("clients"))
 	offer(relay, 1, d.canRelay())
 	return d.chooseHidden(d.scope()+" "+k.Name, "way", options)
 }

@@ -61,7 +61,8 @@ func rehearse(t *testing.T, s *swarm.Swarm, seed uint64, length time.Duration, r
 
 func describe(r swarm.Run) string {
 	p := r.Plan
-	return fmt.Sprint(p.Target, " ", p.Nodes, " ", p.Workload, " ", p.TimeLimit, " ", p.Rate, "/s ", p.Concurrency, " ", p.Level, p.Set, p.Faults)
+	return fmt.Sprint(p.Target, " ", p.Nodes, " ", p.Workload, " ", p.TimeLimit, " ", p.Rate, "/s ", p.Concurrency,
+		" ", p.Level, p.Set, p.Faults)
 }
 
 func TestAllIsDrawnInTheEnd(t *testing.T) {
@@ -118,7 +119,8 @@ func TestStrongestPromisesComeFirst(t *testing.T) {
 			claims[r.Promise()]++
 		}
 	}
-	if strong := claims["serializable"] + claims["snapshot-isolation"] + claims["linearizable"]; strong < 2*(claims["read-committed"]+claims[""]) {
+	strong := claims["serializable"] + claims["snapshot-isolation"] + claims["linearizable"]
+	if strong < 2*(claims["read-committed"]+claims[""]) {
 		t.Errorf("the first runs have the promises %v, want mostly the strong ones", claims)
 	}
 }
