@@ -32,6 +32,11 @@ func (r *running) boot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if limit := r.Haste.Boot; limit > 0 { // the images are there by now
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, limit, fmt.Errorf("a hunt waits only for %v, unless it has a boot-timeout", limit))
+		defer cancel()
+	}
 	r.step("waiting until all nodes are ready")
 	if err := preflight(ctx, r.Experiment, sys); err != nil {
 		return err

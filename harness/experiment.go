@@ -68,7 +68,7 @@ type Options struct {
 
 // Haste is for callers that would rather make another run than wait. It can cost a verdict, but never changes one.
 type Haste struct {
-	// Boot and Check, if not 0, replace the plan's limits for the start of the cluster and for each check.
+	// Boot, if not 0, limits the wait for servers that have been started. Check replaces the plan's limit for each check.
 	Boot, Check time.Duration
 	// Recovery and Convergence give up after seconds on a system that stays silent, or whose replicas differ.
 	// To prove that these are defects takes minutes.
@@ -224,8 +224,7 @@ func makeFolder(dir string, private bool) error {
 // After the first operation, recordRun keeps the history even if something fails.
 func (r *running) recordRun() (err error) {
 	began := time.Now()
-	limit := cmp.Or(r.Haste.Boot, r.Plan.BootTimeout)
-	booting, cancel := context.WithTimeoutCause(r.Stop, limit, fmt.Errorf("the boot-timeout of %v is over", limit))
+	booting, cancel := context.WithTimeoutCause(r.Stop, r.Plan.BootTimeout, fmt.Errorf("the boot-timeout of %v is over", r.Plan.BootTimeout))
 	defer cancel()
 	defer func() { err = errors.Join(err, r.takeDown()) }()
 	if err := r.boot(booting); err != nil {

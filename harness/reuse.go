@@ -97,6 +97,9 @@ func (u *Reuse) takeCluster(ctx context.Context, s Experiment) (targets.System, 
 		}
 		if err == nil && (u.AnyPrimary || slices.Equal(primariesOf(limit, next.Cluster()), u.kept.primaries)) {
 			u.kept.runs++
+			if latest, is := next.(targets.Reusable); is { // it may count the places of its runs
+				u.kept.system = latest
+			}
 			return next, nil
 		}
 	}

@@ -245,7 +245,7 @@ type Reusable interface {
 	System
 	// Fresh returns a System for another run on the same cluster.
 	// Ready then creates a new place for the data of this run, so that the run
-	// finds no data of earlier runs.
+	// finds no data of earlier runs. For a further run, call Fresh on the result.
 	Fresh() System
 }
 

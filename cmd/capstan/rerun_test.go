@@ -119,7 +119,7 @@ func anyPlan(rng *rand.Rand, target string, top targets.Topology) plan.Plan {
 		}
 	}
 	if rng.IntN(2) == 0 {
-		p.Concurrency, p.Rate, p.TimeLimit, p.OpTimeout = 1+rng.IntN(50), float64(rng.IntN(3))*12.5, time.Duration(20+rng.IntN(90))*time.Second, 1500*time.Millisecond
+		p.Concurrency, p.Rate, p.TimeLimit, p.OpTimeout = 1+rng.IntN(50), float64(rng.IntN(3))*12.5, time.Duration(35+rng.IntN(75))*time.Second, 1500*time.Millisecond
 		p.BootTimeout = time.Duration(1+rng.IntN(9)) * time.Minute
 		p.ClientPause, p.OpsPerKey, p.Seed = time.Duration(rng.IntN(2))*time.Second, rng.IntN(2)*40, rng.Uint64()
 	}

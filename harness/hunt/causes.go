@@ -32,8 +32,7 @@ func (h *Hunt) isTimeToShrink() bool {
 		return true
 	}
 	searched := h.Swarm.Total.Time
-	isVirtual := slices.ContainsFunc(h.Groups, func(g group) bool { return g.Run.Virtual })
-	return h.Each.Stop.Err() == nil && (isVirtual || searched >= headStart) && h.Shrinking <= searched/3
+	return h.Each.Stop.Err() == nil && (h.isVirtual() || searched >= headStart) && h.Shrinking <= searched/3
 }
 
 // findCauses shrinks the open findings, broken promises first, while there is time.

@@ -109,6 +109,9 @@ func (s savedState) effort() string {
 		return ""
 	}
 	all := s.Swarm.Total
+	if s.isVirtual() {
+		return fmt.Sprintf("%s succeeded, in %v of simulated time.", humanize.Count(all.OK, "operation"), all.Time.Round(time.Second))
+	}
 	return fmt.Sprintf("%s succeeded. The search took %v, and clients sent operations in %.0f %% of that time.",
 		humanize.Count(all.OK, "operation"), all.Time.Round(time.Second), 100*float64(all.Load)/float64(max(1, all.Time)))
 }

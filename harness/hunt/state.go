@@ -73,6 +73,10 @@ func containsAll(all, some []string) bool {
 	return !slices.ContainsFunc(some, func(s string) bool { return !slices.Contains(all, s) })
 }
 
+func (s savedState) isVirtual() bool {
+	return slices.ContainsFunc(s.Groups, func(g group) bool { return g.Run.Virtual })
+}
+
 func stateFile(dir string) string { return filepath.Join(dir, "hunt.json") }
 
 // readState reads the state in a folder.

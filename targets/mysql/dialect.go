@@ -67,7 +67,7 @@ func ofMariaDB() dialect {
 				// The server's own log contains everything that the server has
 				// replicated. Replication continues after the end of this log.
 				"SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos",
-				fmt.Sprintf(`CHANGE MASTER TO master_host = '%s', master_port = %d, master_user = 'capstan',
+				fmt.Sprintf(`CHANGE MASTER TO master_host = '%s', master_port = %d, master_user = 'capstan', master_ssl = 0,
 					master_use_gtid = slave_pos, master_connect_retry = 1, master_heartbeat_period = 1`, primary, port),
 				"START SLAVE",
 			}

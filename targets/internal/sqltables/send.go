@@ -122,7 +122,7 @@ func (c *Client) withSavepoint(ctx context.Context, form string, statement func(
 	}
 	failure := statement()
 	switch {
-	case failure != nil && form != retry:
+	case failure != nil && (form != retry || endsTransaction(failure)):
 		return failure
 	case failure == nil && form != rolledBack:
 		return c.control(ctx, form, "RELEASE SAVEPOINT one")
@@ -131,6 +131,13 @@ func (c *Client) withSavepoint(ctx context.Context, form string, statement func(
 		return errors.Join(failure, err)
 	}
 	return statement()
+}
+
+// endsTransaction returns true for the errors of class 40, like a serialization failure. The manuals
+// promise nothing to a client that goes on after them, even if a savepoint lets it.
+func endsTransaction(err error) bool {
+	var coded interface{ SQLState() string }
+	return errors.As(err, &coded) && strings.HasPrefix(coded.SQLState(), "40")
 }
 
 // wait pauses a transaction, but leaves it most of its time.

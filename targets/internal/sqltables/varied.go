@@ -194,6 +194,9 @@ func (c *Client) changeOrUndo(ctx context.Context, form, sql string, args ...any
 	if failure == nil {
 		return n, c.control(ctx, form, "RELEASE SAVEPOINT attempt")
 	}
+	if endsTransaction(failure) {
+		return 0, failure
+	}
 	if err := c.control(ctx, form, "ROLLBACK TO SAVEPOINT attempt"); err != nil {
 		return 0, errors.Join(failure, err)
 	}

@@ -77,7 +77,7 @@ func ownFaults() aim {
 func (d *drawing) chooseAim() (aim, bool) {
 	all, weights := []aim{contention(), deaths(), separation(), edges(), anything()}, []float64{18, 36, 20, 22, 6}
 	if slices.ContainsFunc(d.topologies, (*topology).hasParts) { // there is much more to try
-		weights[0] = 60
+		weights[0] = 80
 	}
 	if d.isNamed("faults") && len(d.base.Faults) > 0 {
 		all, weights = []aim{ownFaults()}, []float64{1}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -106,7 +107,7 @@ func (d *drawing) chooseTopology(a aim) *topology {
 		}
 		weight := 1.0
 		if nodes := float64(max(1, slices.Min(d.countsFor(t, a)))); a.prefersSpeed {
-			weight = 1 / (nodes * nodes * nodes)
+			weight = math.Pow(nodes, -6)
 		}
 		options = append(options, option{t.target, weight * d.strengthOf(t, a)})
 	}

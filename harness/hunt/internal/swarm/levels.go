@@ -182,7 +182,7 @@ func (d *drawing) drawClientLevels() {
 // chooseParts takes a few parts. Each promise has its own deck, so that each part soon meets each promise.
 func (d *drawing) chooseParts(l targets.Level) (parts []string) {
 	scope, left := d.plan.Workload+" "+d.promiseAt(d.levels, nil).Model, slices.Clone(l.Parts)
-	for range 2 + d.rng.IntN(5) {
+	for range 2 + d.rng.IntN(max(3, len(l.Parts)/5)) {
 		part := d.choose(scope, ofLevel(l.Name), evenly(left))
 		if part == "" {
 			break

@@ -100,7 +100,10 @@ func (d *drawing) addMaintenance(s *script) {
 		chance = 0.7
 	}
 	for _, k := range kindsWith(d.kinds(), maintenance) {
-		for more := d.offers(k.Name) && d.chance(chance); more; more = d.chance(0.25) {
+		for range 2 {
+			if !d.offers(k.Name) || !d.chance(chance) {
+				break
+			}
 			d.note(ofFault, k.Name)
 			s.always = append(s.always, plan.Fault{Name: d.text(k, d.chooseVictims(k))})
 		}
@@ -112,7 +115,7 @@ func (d *drawing) longEnough() time.Duration { return faultkinds.LongEnoughFor(d
 
 // restartTime guesses how long a server needs until it works again.
 func (d *drawing) restartTime() time.Duration {
-	return min(20*time.Second, max(time.Second, d.memory.Boots[d.visit.topology.target]/3)).Round(100 * time.Millisecond)
+	return min(20*time.Second, max(time.Second, d.memory.Boots[d.visit.topology.target]/4)).Round(100 * time.Millisecond)
 }
 
 func (d *drawing) addFault(s *script, k nemesis.Kind, isMain bool) {
@@ -160,7 +163,8 @@ func (d *drawing) addDeaths(s *script, k nemesis.Kind) {
 		if d.visit.topology.namesPrimary() && d.visit.cluster.Nodes > 1 && d.chance(0.8) { // without elections, more deaths fit into the time
 			victim = "non-primary"
 		}
-		s.recur(fmt.Sprintf("%s(%s) + 150ms %s(same)", breakpoint, victim, k.Name), 100*time.Millisecond, restart+100*time.Millisecond, 18)
+		times := max(3, int(20*time.Second/(restart+200*time.Millisecond)))
+		s.recur(fmt.Sprintf("%s(%s) + 150ms %s(same)", breakpoint, victim, k.Name), 100*time.Millisecond, restart+100*time.Millisecond, times)
 		return
 	}
 	victims := d.chooseVictims(k)

@@ -131,13 +131,13 @@ func (s *Swarm) isOver(v *visit) bool {
 	return v.edge != nil || v.spent >= min(longest, max(shortest, boots*s.memory.Boots[v.topology.target]))
 }
 
-// bootLimit keeps a cluster that never gets ready from using up the hunt. The first one may have to get its image.
+// bootLimit keeps a cluster that never gets ready from using up the hunt.
 func (s *Swarm) bootLimit(t *topology) time.Duration {
-	switch boot, known := s.memory.Boots[t.target]; {
-	case s.isNamed("boot-timeout") || len(s.memory.Boots) == 0:
+	if s.isNamed("boot-timeout") || len(s.memory.Boots) == 0 {
 		return 0
-	case known:
-		return max(time.Minute, 5*boot)
 	}
-	return 5 * time.Minute
+	if boot, known := s.memory.Boots[t.target]; known {
+		return max(time.Minute, 5*boot).Round(time.Second)
+	}
+	return max(90*time.Second, 8*slices.Max(slices.Collect(maps.Values(s.memory.Boots)))).Round(time.Second)
 }
