@@ -55,7 +55,7 @@ func (p manualPage) commands() (all []string) {
 }
 
 var (
-	needsEngine = regexp.MustCompile(`^capstan ((doctor|clean|up|down|fault|shell|attach|compare|target)\b|(run|matrix|hunt) .*(postgres|mysql|redis|examples/|\.yaml))`)
+	needsEngine = regexp.MustCompile(`^capstan ((doctor|clean|up|down|fault|shell|attach|compare|target)\b|(run|matrix|hunt) .*(postgres|mysql|redis|etcd|examples/|\.yaml))`)
 	// needsOthers matches commands for the reader's own servers, or for a registry. They
 	// are only parsed and resolved, by TestCommandsOfThePages.
 	needsOthers = regexp.MustCompile(`--endpoint|^capstan bisect`)

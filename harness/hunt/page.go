@@ -117,8 +117,8 @@ func (s savedState) effort() string {
 }
 
 func (s savedState) tried() overview.Table {
-	t := overview.Table{Title: "What was tried", Note: s.effort(),
-		Columns: []string{"choice", "runs, and in brackets their successful operations"}}
+	t := overview.Table{Title: "What was tried", Note: s.effort()}
+	t.Columns = []string{"choice", "runs, and in brackets their successful operations"}
 	for _, dimension := range s.Swarm.Dimensions() {
 		tallies := s.Swarm.Tried[dimension]
 		values := slices.DeleteFunc(slices.Sorted(maps.Keys(tallies)), func(v string) bool { return tallies[v] == nil || tallies[v].Runs == 0 })
@@ -134,7 +134,8 @@ func (s savedState) tried() overview.Table {
 }
 
 func (s savedState) neverTried() overview.Table {
-	t := overview.Table{Title: "What was never tried", Note: "The hunt says nothing about these.", Columns: []string{"choice", "values", "why"}}
+	t := overview.Table{Title: "What was never tried", Note: "The hunt says nothing about these."}
+	t.Columns = []string{"choice", "values", "why"}
 	for _, dimension := range s.Swarm.Dimensions() {
 		byReason := map[string][]string{}
 		for _, v := range slices.Sorted(maps.Keys(s.Swarm.Tried[dimension])) {

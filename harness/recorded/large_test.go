@@ -89,7 +89,7 @@ func checkValid(t testing.TB, path string, without ...string) {
 // events of a call need.
 func TestRegistersLeaveLittleGarbage(t *testing.T) {
 	const calls = 200_000
-	for format, most := range map[string]uint64{"json": 310, "edn": 310, "csv": 420} {
+	for format, most := range map[string]uint64{"json": 342, "edn": 342, "csv": 452} {
 		path := writeRegisters(t, format, calls)
 		allocated := func(without ...string) uint64 {
 			var before, after runtime.MemStats

@@ -35,7 +35,7 @@ func contention() aim {
 func deaths() aim {
 	return aim{
 		name: "deaths", threats: []threat{serverDeaths, powerFailures}, like: "kill", least: 1,
-		workloads: map[string]float64{"set": 30, "log": 20, "queue": 15, "append": 15, "watch": 5, "register": 3, "ids": 2, "counter": 2},
+		workloads: map[string]float64{"set": 60, "log": 40, "queue": 25, "append": 15, "watch": 8, "register": 3, "ids": 2, "counter": 2},
 		rates:     []option{{"0", 2}, {"1000", 3}, {"200", 0.5}},
 	}
 }
@@ -75,9 +75,9 @@ func ownFaults() aim {
 
 // chooseAim returns false if there is nothing left that could start.
 func (d *drawing) chooseAim() (aim, bool) {
-	all, weights := []aim{contention(), deaths(), separation(), edges(), anything()}, []float64{18, 36, 20, 22, 6}
+	all, weights := []aim{contention(), deaths(), separation(), edges(), anything()}, []float64{16, 50, 20, 30, 6}
 	if slices.ContainsFunc(d.topologies, (*topology).hasParts) { // there is much more to try
-		weights[0] = 80
+		weights[0] = 95
 	}
 	if d.isNamed("faults") && len(d.base.Faults) > 0 {
 		all, weights = []aim{ownFaults()}, []float64{1}
@@ -87,7 +87,7 @@ func (d *drawing) chooseAim() (aim, bool) {
 	var options []option
 	for i, a := range all {
 		if a.name == edges().name && !d.hasSharpEdge() {
-			weights[i] /= 5
+			weights[i] /= 8
 		}
 		if slices.ContainsFunc(d.topologies, func(t *topology) bool { return d.suits(t, a) }) {
 			options = append(options, option{a.name, weights[i]})

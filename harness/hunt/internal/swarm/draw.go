@@ -150,7 +150,7 @@ func (d *drawing) drawWorkload() bool {
 			weight *= weight * 2 // the workloads that see most get the forms first
 		}
 		if len(t.Roles) > 0 && isTransactional(w) { // its transactions span servers that can fail apart
-			weight *= 5
+			weight *= 10
 		}
 		if e := d.visit.edge; e == nil || e.workloads[w.Name()] {
 			options = append(options, option{w.Name(), weight})
@@ -245,7 +245,9 @@ func (d *drawing) fitTimes(s script) {
 	}
 	if !d.isNamed("faults") {
 		p.Faults = s.faultsWithin(p.TimeLimit)
-		p.Disk = cmp.Or(d.base.Disk, d.diskFor(p.Faults))
+	}
+	if !d.isNamed("faults") && !d.isNamed("disk") {
+		p.Disk = d.diskFor(p.Faults)
 	}
 	claim := d.promiseAt(d.levels, nil)
 	isAtOnce := v.cluster.Nodes == 1 || guarantee.IsFresh(claim.Model) || isTransactional(d.workload) && claim.Model != ""
@@ -256,9 +258,13 @@ func (d *drawing) fitTimes(s script) {
 
 // diskFor keeps the disks of the cluster if they do for the faults.
 func (d *drawing) diskFor(faults []plan.Fault) string {
-	kept := d.visit.cluster.Disk
-	if slices.Index(plan.Disks(), harness.DiskFor(d.catalog.Faults, faults)) <= slices.Index(plan.Disks(), kept) {
+	kept, needed := d.visit.cluster.Disk, harness.DiskFor(d.catalog.Faults, faults)
+	switch {
+	case slices.Index(plan.Disks(), needed) <= slices.Index(plan.Disks(), kept):
 		return kept
+	case needed == "loop" && d.hasContainers() && d.offers("disk-slow"):
+		// A real ext4 also writes what others had not synced. The other disk loses all of it.
+		return d.chooseHidden(d.scope(), "disk", []option{{"fuse", 4}, {"loop", 1}})
 	}
 	return ""
 }

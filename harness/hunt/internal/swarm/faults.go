@@ -77,8 +77,11 @@ func (d *drawing) chooseKind(scope string, threats ...threat) (nemesis.Kind, boo
 		if d.promiseAt(d.levels, []string{o.value}).Model == "" {
 			options[i].weight *= 0.3
 		}
-		if threatOf(kinds[i]) == diskFaults { // the other aims have none of them
+		switch t, isAlone := threatOf(kinds[i]), d.visit.topology.isAlone(d.visit.cluster.Nodes); {
+		case t == diskFaults: // the other aims have none of them
 			options[i].weight *= 8
+		case t == powerFailures && isAlone, o.value == "kill" && !isAlone: // other nodes make up for what one has not synced
+			options[i].weight *= 3
 		}
 	}
 	return faultkinds.Find(kinds, d.choose(scope, ofFault, options))
@@ -130,7 +133,7 @@ func (d *drawing) text(k nemesis.Kind, victims string) string {
 		case p.Name == "shape":
 			value = d.chooseShape(p)
 		case p.Name == "way" && k.Name == "partition": // only one shape has it
-		case p.Name == "reset" && d.chance(0.6): // after a cut, TCP waits for long
+		case p.Name == "reset" && d.chance(0.6) && d.dare(p.Name): // after a cut, TCP waits for long
 			args = append(args, p.Name)
 		case d.chance(0.3):
 			value = d.vary(p)

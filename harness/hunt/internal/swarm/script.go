@@ -207,7 +207,7 @@ func (d *drawing) chooseWay(k nemesis.Kind) string {
 			options = append(options, option{way, weight})
 		}
 	}
-	offer(held, 9, d.offers(breakpoint) && threatOf(k) == serverDeaths)
+	offer(held, 16/d.restartTime().Seconds(), d.offers(breakpoint) && threatOf(k) == serverDeaths)
 	offer(slowDisk, 1.5, d.offers("disk-slow") && threatOf(k) == powerFailures)
 	offer(unanswered, 1, d.offers("clients"))
 	offer(relay, 1, d.canRelay())
