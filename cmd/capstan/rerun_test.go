@@ -99,7 +99,7 @@ func anyPlan(rng *rand.Rand, target string, top targets.Topology) plan.Plan {
 	if top.External {
 		p.Endpoint = plan.NewEndpoint("http://db.example:8080/a b?c=d&e='f'")
 	}
-	when := []string{"", " 3s @4s", " every 9s", " 2s every 7s jitter 0.3 from 1s until 30s", " 1s @5s..9s", " 2s every 8s jitter 0"}
+	when := []string{"", " 3s @4s", " every 9s", " 2s every 7s jitter 0.3 from 1s until 33s", " 1s @5s..9s", " 2s every 8s jitter 0"}
 	for range rng.IntN(4) {
 		name := top.Faults[rng.IntN(len(top.Faults))]
 		if named, ok := map[string]string{"mix": "mix(kill(one), pause)", "partition": "partition(n1 | n2, how=reject)", "kill": "kill(n1 n2)", "upgrade": "upgrade(img:2, of=one)"}[name]; ok && top.Min > 1 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -45,7 +46,7 @@ func (h *Hunt) findCauses(ctx context.Context, hasTime func() bool) error {
 		if i < 0 {
 			break
 		}
-		h.Count(h.String())
+		h.Count(fmt.Sprintf("%v; shrinking %s", h, filepath.Base(h.Groups[i].Run.Dir)))
 		if err := errors.Join(h.shrinkGroup(ctx, i), h.save()); err != nil || h.Each.Stop.Err() != nil {
 			return err
 		}
@@ -119,8 +120,11 @@ func (h *Hunt) addShrunk(g group) {
 	before := len(h.Groups)
 	h.Groups = slices.DeleteFunc(h.Groups, func(o group) bool {
 		same := !g.Open && o.isLike(g) && containsAll(o.Faults, g.Faults) && (g.Shrunk || !o.Shrunk)
+		same = same && maps.Equal(o.Run.Level, g.Run.Level)
 		if same {
 			g.Run.Times += o.Run.Times
+		}
+		if same && h.swarm == nil { // otherwise, the run stays for the command that was printed
 			_ = output.RemoveRun(o.Run.Dir) // if this fails, a superfluous run stays in the folder
 		}
 		return same

@@ -146,6 +146,7 @@ func (h *Hunt) countRun(g group) {
 		*r = overview.Run{
 			Target: r.Target, Workload: "drawn workloads", Faults: r.Faults, FaultNames: r.FaultNames, Times: 1, Virtual: r.Virtual,
 			Outcome: r.Outcome, Verdict: r.Verdict, Reason: r.Reason, Err: r.Err, Settings: releaseOf(*r),
+			NoClaim: "each run has its own promise",
 		}
 		if slices.Contains(h.Swarm.Named, "workload") {
 			r.Workload = h.first.Plan.Workload
@@ -160,7 +161,7 @@ const maxDoubts = 20
 // isWorthKeeping returns true for a run without a violation that is the first of its kind, or shows more than the first.
 func (h *Hunt) isWorthKeeping(g group) bool {
 	if i := h.findSame(g); i >= 0 {
-		return len(g.Noticed) > len(h.Groups[i].Noticed)
+		return len(g.Noticed) > len(h.Groups[i].Noticed) && containsAll(g.Noticed, h.Groups[i].Noticed)
 	}
 	doubts := slices.DeleteFunc(slices.Clone(h.Groups), func(o group) bool { return o.violated() || o.Run.Outcome == overview.NoneFound })
 	return g.Run.Outcome == overview.NoneFound || len(doubts) < maxDoubts
@@ -189,7 +190,6 @@ func (h *Hunt) addSight(ctx context.Context, run reports.Run, g group) error {
 	g.Run.Outcome, g.Run.Finding = outcome, len(g.Noticed) > 0
 	if i := h.findSame(g); i >= 0 {
 		g.Run.Times += h.Groups[i].Run.Times
-		_ = output.RemoveRun(h.Groups[i].Run.Dir) // if this fails, a superfluous run stays in the folder
 		h.Groups = slices.Delete(h.Groups, i, i+1)
 	}
 	h.Groups = append(h.Groups, g)

@@ -31,12 +31,12 @@ func Folders(dir string) (all []string) {
 
 // Join returns what one page shows of the hunts in several folders: each finding once, and all that was tried.
 func Join(dirs []string) ([]overview.Run, []overview.Table, error) {
+	states, err := readDistinct(dirs)
+	if err != nil {
+		return nil, nil, badData(err)
+	}
 	var all savedState
-	for _, dir := range dirs {
-		s, err := readState(dir)
-		if err != nil {
-			return nil, nil, badData(err)
-		}
+	for _, s := range states {
 		if s.Swarm != nil {
 			all.Swarm = cmp.Or(all.Swarm, new(swarm.Memory))
 			all.Swarm.Add(s.Swarm)
@@ -58,6 +58,23 @@ func Join(dirs []string) ([]overview.Run, []overview.Table, error) {
 	}
 	runs, tables := all.page()
 	return runs, tables, nil
+}
+
+// readDistinct takes only the longest of the simulated hunts with the same plan and seed, because they make the same runs.
+func readDistinct(dirs []string) (all []savedState, err error) {
+	for _, dir := range dirs {
+		s, err := readState(dir)
+		if err != nil {
+			return nil, err
+		}
+		switch i := slices.IndexFunc(all, func(o savedState) bool { return o.Plan == s.Plan && o.Seed == s.Seed && o.isVirtual() }); {
+		case i < 0:
+			all = append(all, s)
+		case s.total() > all[i].total():
+			all[i] = s
+		}
+	}
+	return all, nil
 }
 
 // isSameAs compares the groups of two hunts, which may have tested other systems or releases.

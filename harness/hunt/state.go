@@ -187,7 +187,7 @@ func (s savedState) total(outcomes ...overview.Outcome) (n int) {
 func (h *Hunt) String() string {
 	findings := 0
 	for _, g := range h.Groups {
-		if g.violated() {
+		if g.violated() || len(g.Noticed) > 0 {
 			findings++
 		}
 	}

@@ -75,6 +75,9 @@ func (d *drawing) mayBreak(s harness.Experiment) bool {
 			}
 		}
 	}
+	if e := d.visit.edge; e != nil && !e.together {
+		return true
+	}
 	return len(s.Plan.Faults) > 0 && s.Topology.RecoveryOf(s.Spec("", nil)).Operator != ""
 }
 
@@ -202,6 +205,9 @@ func (d *drawing) drawLoad() {
 	if !d.hasContainers() && !d.visit.topology.isBorrowed() { // simulated servers are as fast as the checks are slow
 		rates = []option{{"200", 2}, {"1000", 1}}
 	}
+	if p.Workload == "queue" { // all that is left in it must be fetched at the end
+		rates = []option{{"200", 2}, {"1000", 1}}
+	}
 	field(ofRate, rates, func(v string) { p.Rate, _ = strconv.ParseFloat(v, 64) })
 	field(ofClients, []option{{"10", 3}, {"20", 3}, {"4", 1}, {"50", 1.5}}, func(v string) {
 		n, _ := strconv.Atoi(v)
@@ -236,7 +242,11 @@ func (d *drawing) fitTimes(s script) {
 	if p.TimeLimit == 0 && len(d.base.Faults) == 0 {
 		p.TimeLimit = max(shortest, s.least, 2*p.ClientPause)
 		if v.edge == nil && (v.runs > 0 || !v.aim.prefersSpeed) { // without faults, later runs pay for the start
-			p.TimeLimit = max(p.TimeLimit, min(longest, time.Duration(loadFactor*float64(d.memory.Idle[idleKey(v)]))))
+			repaid := min(longest, time.Duration(loadFactor*float64(d.memory.Idle[idleKey(v)])))
+			if v.aim.prefersSpeed { // a longer run would have a longer check, too
+				repaid = min(repaid, 2*shortest)
+			}
+			p.TimeLimit = max(p.TimeLimit, repaid)
 		}
 		if d.memory.Total.Time > 10*time.Minute && d.chance(0.1) { // some bugs need time, or much data
 			p.TimeLimit *= 4

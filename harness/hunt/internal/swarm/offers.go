@@ -161,7 +161,7 @@ func (t *topology) namesPrimary() bool {
 // nodeCounts returns the numbers of nodes that are worth a try, the usual one first.
 func (s *Swarm) nodeCounts(t *topology) []int {
 	counts := []int{t.first.Plan.Nodes}
-	if s.isNamed(ofNodes) || t.isBorrowed() || s.base.Faults != nil && len(s.base.Faults) > 0 {
+	if s.isNamed(ofNodes) || t.isBorrowed() || len(s.base.Faults) > 0 {
 		return counts // the user's faults may name nodes
 	}
 	for _, n := range []int{t.Min, 3, 5} {
