@@ -262,14 +262,14 @@ func (g *group) show(run reports.Run) {
 	g.Faults, g.Run = kindsOf(faults), overview.Describe("", run, nil)
 	g.Run.Expect, g.Run.Expected, g.Run.Finding, g.Run.Times = "", "", true, times
 	// A race that came once in a short run needs more time to come again.
-	isOnce := slices.ContainsFunc(run.Plan.Faults, func(f plan.Fault) bool { return f.Once })
+	isOnce := slices.ContainsFunc(run.Plan.Faults, func(f plan.Fault) bool { return f.Once && f.For < run.Plan.TimeLimit/2 })
 	if g.violated() && !run.Info.Virtual && !isOnce && run.Plan.TimeLimit < repeatTime {
-		g.Run.Rerun += " --time-limit " + repeatTime.String()
+		g.Run.Rerun += fmt.Sprintf(" --time-limit %.0fs", repeatTime.Seconds())
 	}
 }
 
 // repeatTime is the least length of the run that repeats a finding.
-const repeatTime = 40 * time.Second
+const repeatTime = time.Minute
 
 func (h *Hunt) announce(g group) {
 	text := g.Run.Title

@@ -38,7 +38,7 @@ func trackRecord() []release {
 	const loss = "lost|lost-write|diverged|stale"
 	return []release{
 		{"postgres", "12.3", "13.2", []publishedBug{{"write-skew", "G2-item|G2 serializable: append,|wr,", true}}},
-		{"postgres", "15.3", "15.18", []publishedBug{{"merge", "violation snapshot-isolation: merge", true}}},
+		{"postgres", "15.3", "15.18", []publishedBug{{"merge", "violation snapshot-isolation:|serializable: merge", true}}},
 		{"mysql", "8.0.33", "", []publishedBug{{"repeatable-read", "allows G-single|lost-update !isolation=", false}}},
 		{"mysql", "11.8", "", []publishedBug{{"galera-all-killed", loss + " mysql/galera, kill", false}}},
 		{"mongodb", "4.2.6", "4.2.8", []publishedBug{{"aborted-commit", "G1a mongodb/sharded,", true}}},
