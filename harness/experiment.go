@@ -66,7 +66,7 @@ type Options struct {
 	Progress Progress
 }
 
-// Haste is for callers that would rather make another run than wait. It can cost a verdict, but never changes one.
+// Haste is for callers that would rather make another run than wait. A run that gives up is not valid.
 type Haste struct {
 	// Boot, if not 0, limits the wait for servers that have been started. Check replaces the plan's limit for each check.
 	Boot, Check time.Duration

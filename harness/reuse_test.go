@@ -85,3 +85,48 @@ func TestRunsShareACluster(t *testing.T) {
 		t.Errorf("%d of %d clusters closed, %v", l.closed, l.started, err)
 	}
 }
+
+// numbered is a system whose place for data is the number after that of its predecessor.
+type numbered struct {
+	lent
+	place  int
+	places *[]int
+}
+
+func (n numbered) Fresh() targets.System {
+	*n.places = append(*n.places, n.place+1)
+	return numbered{n.lent.Fresh().(lent), n.place + 1, n.places}
+}
+
+type numbering struct {
+	*lending
+	places []int
+}
+
+func (n *numbering) Start(ctx context.Context, s targets.Spec) (targets.System, error) {
+	sys, err := n.lending.Start(ctx, s)
+	return numbered{sys.(lent), 0, &n.places}, err
+}
+
+// Runs that shared a place would read each other's data, and accuse the system of it.
+func TestEachRunOnAClusterHasItsOwnPlace(t *testing.T) {
+	all := catalog.All()
+	i := slices.IndexFunc(all.Targets, func(t targets.Target) bool { return t.Name() == "sim" })
+	target := &numbering{lending: &lending{Target: all.Targets[i]}}
+	all.Targets[i] = target
+	p := plan.Default()
+	p.Target, p.Workload, p.TimeLimit, p.Faults = "sim/crdt", "set", 2*time.Second, []plan.Fault{}
+	s, err := all.Resolve(p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	reuse := &harness.Reuse{Overlap: true}
+	for range 4 {
+		if _, err := s.Run(t.Context(), harness.Options{Dir: t.TempDir(), Reuse: reuse, VerdictOnly: true}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := reuse.Close(t.Context()); err != nil || !slices.Equal(target.places, []int{1, 2, 3}) {
+		t.Errorf("the later runs had the places %v, want 1, 2 and 3; %v", target.places, err)
+	}
+}

@@ -98,7 +98,7 @@ func readState(dir string) (s savedState, err error) {
 	return s, nil
 }
 
-// load begins the state, or reads that of the earlier hunt.
+// load reads the state of the earlier hunt in the folder. In an empty folder, it makes a new state.
 func (h *Hunt) load() error {
 	p := &h.first.Plan
 	p.Title, p.Expect, p.Require, p.Stop, p.Repeat = "", "", nil, nil, 0 // a hunt does not check expectations

@@ -63,7 +63,7 @@ func (s *system) maintain(ctx context.Context, node, task string) (proof string,
 		}
 	}
 	if len(statements) == 0 {
-		return "no table on " + node + " needs it", nil
+		return "", fmt.Errorf("%s has no table with rows for this task", node)
 	}
 	for _, sql := range statements {
 		if err := runTask(ctx, ses, sql); err != nil {

@@ -71,7 +71,7 @@ func (s *system) maintain(ctx context.Context, node string, t task) (proof strin
 		statements = t.on(found[0].Rows)
 	}
 	if len(statements) == 0 {
-		return "no table on " + node + " needs it", nil
+		return "", fmt.Errorf("%s has no table with rows for this task", node)
 	}
 	for _, sql := range statements {
 		if err := c.Run(ctx, sql); err != nil {

@@ -195,7 +195,11 @@ func (r *run) repeat(
 		proven := period.Worth(info) >= patience*21/20
 		lost := period.Length() - period.Worth(info)
 		hopeless := waited >= maxPatience*patience || lost >= (maxPatience-1)*patience
-		if proven || hopeless || isHasty() && waited >= hastyWait+info.Health.Boot+info.Health.Failover || r.timeline.Faults.Load() > 0 {
+		if proven || hopeless || r.timeline.Faults.Load() > 0 {
+			break
+		}
+		if isHasty() && waited >= hastyWait+info.Health.Boot+info.Health.Failover {
+			r.out.AddProblem("%s, and the run did not wait until that proves anything", why)
 			break
 		}
 		if round == 1 {

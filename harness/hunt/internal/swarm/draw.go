@@ -67,10 +67,15 @@ func (d *drawing) draw(seed uint64) (Run, error) {
 
 // mayBreak returns true if the manual asks for an operator after the faults of a run, or no manual would promise otherwise.
 func (d *drawing) mayBreak(s harness.Experiment) bool {
+	recovery := s.Topology.RecoveryOf(s.Spec("", nil))
+	excuses := nemesis.FailsDisk | nemesis.RefusesWrites | nemesis.ShiftsClock
+	if recovery.Spare == 0 { // otherwise, the system must go on without a damaged node
+		excuses |= nemesis.DamagesData
+	}
 	for _, f := range s.Plan.Faults {
 		for _, name := range faultkinds.InText(f.Name) {
 			k, _ := faultkinds.Find(d.catalog.Faults, name)
-			if k.Effects&(nemesis.DamagesData|nemesis.FailsDisk|nemesis.RefusesWrites|nemesis.ShiftsClock) != 0 {
+			if k.Effects&excuses != 0 {
 				return true
 			}
 		}
@@ -78,7 +83,7 @@ func (d *drawing) mayBreak(s harness.Experiment) bool {
 	if e := d.visit.edge; e != nil && !e.together {
 		return true
 	}
-	return len(s.Plan.Faults) > 0 && s.Topology.RecoveryOf(s.Spec("", nil)).Operator != ""
+	return len(s.Plan.Faults) > 0 && recovery.Operator != ""
 }
 
 // beginVisit draws the aim, the topology and the number of nodes.
@@ -202,10 +207,8 @@ func (d *drawing) drawLoad() {
 		}
 	}
 	rates := a.rates
-	if !d.hasContainers() && !d.visit.topology.isBorrowed() { // simulated servers are as fast as the checks are slow
-		rates = []option{{"200", 2}, {"1000", 1}}
-	}
-	if p.Workload == "queue" { // all that is left in it must be fetched at the end
+	isSimulated := !d.hasContainers() && !d.visit.topology.isBorrowed()
+	if isSimulated || p.Workload == "queue" { // at full speed, the checks or the last drain would take longer than the load
 		rates = []option{{"200", 2}, {"1000", 1}}
 	}
 	field(ofRate, rates, func(v string) { p.Rate, _ = strconv.ParseFloat(v, 64) })

@@ -154,7 +154,7 @@ func (d *drawing) text(k nemesis.Kind, victims string) string {
 // ofArgument is the dimension of the arguments of faults that an engine may refuse.
 const ofArgument = "argument"
 
-// dare returns false if the engine has refused an argument before.
+// dare records that the run uses an argument. If the engine has refused it before, dare returns false instead.
 func (d *drawing) dare(argument string) bool {
 	if d.trust(ofArgument, argument) == 0 {
 		return false

@@ -47,7 +47,7 @@ func (t *Tally) add(o Tally) {
 	}
 }
 
-// fill makes the maps that are missing, and drops what a damaged file has left empty.
+// fill makes the maps that are missing.
 func (m *Memory) fill() {
 	m.Tried, m.Decks, m.Failures = orNew(m.Tried), orNew(m.Decks), orNew(m.Failures)
 	m.Boots, m.Idle, m.Seen = orNew(m.Boots), orNew(m.Idle), orNew(m.Seen)

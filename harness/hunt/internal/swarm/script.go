@@ -232,7 +232,11 @@ func (d *drawing) addRelay(s *script, k nemesis.Kind) {
 	half, long := len(nodes)/2, d.longEnough()
 	list := func(nodes []string) string { return strings.Join(slices.Sorted(slices.Values(nodes)), " ") }
 	turn := time.Second + long
-	s.at(time.Second, "isolate("+list(nodes[:half])+", reset)", long+time.Second)
+	cut := list(nodes[:half])
+	if d.dare("reset") {
+		cut += ", reset"
+	}
+	s.at(time.Second, "isolate("+cut+")", long+time.Second)
 	s.at(turn, k.Name+"("+nodes[half]+")", time.Second)
 	s.at(turn, "pause("+list(nodes[half+1:])+")", long+d.restartTime())
 	d.note(ofFault, "isolate")
