@@ -482,8 +482,6 @@ func TestWrongPort(t *testing.T) {
 // TestWrongRequests checks mistakes in a file that would look like lost data. They must lead to an
 // error before the run.
 func TestWrongRequests(t *testing.T) {
-	server := httptest.NewServer(&service{values: map[string]int{}})
-	t.Cleanup(server.Close)
 	for change, want := range map[string]string{
 		"GET /register?key={key} -> data.value|GET /nowhere?key={key} -> data.value":               "418",
 		"GET /register?key={key} -> data.value|GET /register?key={key}":                            `which field has the number, like "-> data"`,
@@ -496,6 +494,8 @@ func TestWrongRequests(t *testing.T) {
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
+			server := httptest.NewServer(&service{values: map[string]int{}}) // all cases try the same keys
+			t.Cleanup(server.Close)
 			from, to, _ := strings.Cut(change, "|")
 			target, err := own.ReadFile(write(t, "kv.yaml", strings.Replace(fmt.Sprintf(everything, server.URL), from, to, 1)))
 			if err != nil {
