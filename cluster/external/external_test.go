@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"sync"
@@ -261,4 +262,39 @@ func TestMuchData(t *testing.T) {
 			t.Fatalf("line %d is %q: %v", i, in.Text(), in.Err())
 		}
 	}
+}
+
+// TestConnectionOutlastsCut checks that bytes which met a cut keep their order, also among
+// those that come later, and that a deadline loses none of them.
+func TestConnectionOutlastsCut(t *testing.T) {
+	for _, link := range []cluster.Link{to, from} {
+		x, _ := start(t)
+		c := dial(t, x)
+		cut(t, x, cluster.Drop, link)
+		for _, line := range []string{"one", "two"} {
+			if got, err := ask(c, line, silence); !isTimeout(err) {
+				t.Errorf("%v is cut: got %q, %v, want a time-out", link, got, err)
+			}
+		}
+		cut(t, x, cluster.Open)
+		must(t, c.SetDeadline(time.Now().Add(patience)))
+		fmt.Fprintln(c, "three")
+		const want = "one\ntwo\nthree\n"
+		got := make([]byte, len(want))
+		if _, err := io.ReadFull(c, got); err != nil || string(got) != want {
+			t.Errorf("after the cut of %v: got %q, %v, want %q", link, got, err, want)
+		}
+		answers(t, c, "after")
+	}
+}
+
+func TestCloseEndsReadWhileRequestWaits(t *testing.T) {
+	x, _ := start(t)
+	c := dial(t, x)
+	cut(t, x, cluster.Drop, to)
+	time.AfterFunc(silence, func() { c.Close() })
+	if got, err := ask(c, "during", patience); !errors.Is(err, net.ErrClosed) {
+		t.Errorf("got %q, %v, want the error of a closed connection", got, err)
+	}
+	cut(t, x, cluster.Open)
 }

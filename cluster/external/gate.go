@@ -2,8 +2,6 @@ package external
 
 import (
 	"context"
-	"io"
-	"net"
 	"sync"
 
 	"github.com/capstan-dev/capstan/cluster"
@@ -49,6 +47,7 @@ func (g *gate) reset() {
 	for l := range g.conns {
 		l.reset()
 	}
+	clear(g.conns)
 }
 
 // state returns how the gate cuts a direction, and a channel that
@@ -61,6 +60,11 @@ func (g *gate) state(w direction, counts bool) (cluster.Cut, <-chan struct{}) {
 		g.blocked[w]++
 	}
 	return g.cut[w], g.changed
+}
+
+func (g *gate) isOpen(w direction) bool {
+	cut, _ := g.state(w, false)
+	return cut == cluster.Open
 }
 
 // waitOpen waits until the direction is open. waitOpen returns an error if the
@@ -78,117 +82,6 @@ func (g *gate) waitOpen(ctx context.Context, w direction) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-changed:
-		}
-	}
-}
-
-// gatedConn is a connection through the gate. The client has one end of a pipe,
-// and the gate copies bytes between the other end and the node.
-type gatedConn struct {
-	net.Conn // the client's end
-	inner    net.Conn
-	real     net.Conn
-	cancel   context.CancelFunc
-}
-
-// LocalAddr and RemoteAddr return the addresses of the connection to the node.
-func (l *gatedConn) LocalAddr() net.Addr  { return l.real.LocalAddr() }
-func (l *gatedConn) RemoteAddr() net.Addr { return l.real.RemoteAddr() }
-
-// closeBoth closes the connections to the client and to the node.
-func (l *gatedConn) closeBoth() {
-	l.cancel()
-	l.real.Close()
-	l.inner.Close()
-}
-
-// reset aborts both connections and discards data in transit.
-func (l *gatedConn) reset() {
-	if tcp, ok := l.real.(*net.TCPConn); ok {
-		_ = tcp.SetLinger(0)
-	}
-	l.closeBoth()
-}
-
-// connect returns a connection to the node that passes the gate.
-func (g *gate) connect(real net.Conn) net.Conn {
-	ctx, cancel := context.WithCancel(context.Background())
-	l := &gatedConn{real: real, cancel: cancel}
-	l.Conn, l.inner = net.Pipe()
-	g.mu.Lock()
-	g.conns[l] = true
-	g.mu.Unlock()
-	sent := make(chan []byte, maxWaiting)
-	go l.readClient(ctx, sent)
-	go func() { // forward the client's data, then close
-		g.forwardRequests(ctx, l, sent)
-		g.mu.Lock()
-		delete(g.conns, l)
-		g.mu.Unlock()
-		l.closeBoth()
-	}()
-	go func() { // forward the node's answers, then close
-		g.forwardAnswers(ctx, l)
-		l.inner.Close()
-	}()
-	return l
-}
-
-// maxWaiting is how many writes of a client are buffered before the client
-// blocks. A real socket also has such a buffer.
-const maxWaiting = 256
-
-// readClient reads the client's data and passes it to the channel `sent`.
-func (l *gatedConn) readClient(ctx context.Context, sent chan<- []byte) {
-	defer close(sent)
-	for {
-		buf := make([]byte, 16<<10)
-		n, err := l.inner.Read(buf)
-		if n > 0 {
-			select {
-			case sent <- buf[:n]:
-			case <-ctx.Done():
-				return
-			}
-		}
-		if err != nil {
-			return
-		}
-	}
-}
-
-// forwardRequests forwards the client's data to the node while the gate is
-// open.
-func (g *gate) forwardRequests(ctx context.Context, l *gatedConn, sent <-chan []byte) {
-	for b := range sent {
-		if g.waitOpen(ctx, in) != nil {
-			return
-		}
-		if _, err := l.real.Write(b); err != nil {
-			return
-		}
-	}
-}
-
-// forwardAnswers forwards the node's data to the client while the gate is open.
-// When the node closes its connection, forwardAnswers closes the client's
-// connection too.
-func (g *gate) forwardAnswers(ctx context.Context, l *gatedConn) {
-	buf := make([]byte, 16<<10)
-	for {
-		n, err := l.real.Read(buf)
-		if n == 0 && err == nil {
-			continue
-		}
-		if g.waitOpen(ctx, out) != nil {
-			return
-		}
-		if _, werr := l.inner.Write(buf[:n]); werr != nil {
-			_, _ = io.Copy(io.Discard, l.real) // the client does not read any more
-			return
-		}
-		if err != nil {
-			return
 		}
 	}
 }
