@@ -266,8 +266,8 @@ func (r *running) describeStart(began time.Time) plan.Info {
 func (r *running) recordHistory(journal history.Recorder, info *plan.Info) record.Outcome {
 	c := record.Config{
 		Plan: r.Plan, System: r.system, Workload: r.Workload, Schedule: r.Schedule,
-		Journal: maskingJournal{journal, r.Plan.Endpoint}, Watch: r.event, Phase: func(s string) { r.phase("%s", s) },
-		Judge: r.earlyJudge(info.Virtual), Found: r.reportViolation,
+		Journal: maskJournal(journal, r.Plan.Endpoint), Watch: r.event, Phase: func(s string) { r.phase("%s", s) },
+		Judge: r.earlyJudge(info.Virtual), Found: r.reportViolation, JudgeOnlyTells: !r.StopAtFirst && r.StopAt == nil,
 		Short:      r.VerdictOnly && !info.Virtual, // the caller makes another run instead
 		FinalReads: r.needsFinalReads(),
 		OnBegin:    func(n *nemesis.Nemesis) { r.nemesis = n },
@@ -341,12 +341,37 @@ func (r *running) judgeRun() (reports.Run, error) {
 type maskingJournal struct {
 	history.Recorder
 	endpoint plan.Endpoint
+
+	mu sync.Mutex
+	// masked has recent errors. Most come again, and masking one takes longer than a fast call.
+	masked map[string]string
+}
+
+func maskJournal(journal history.Recorder, endpoint plan.Endpoint) *maskingJournal {
+	return &maskingJournal{Recorder: journal, endpoint: endpoint, masked: map[string]string{}}
 }
 
 // Append implements history.Recorder.
-func (m maskingJournal) Append(e history.Event) error {
-	e.Err = m.endpoint.Mask(e.Err)
+func (m *maskingJournal) Append(e history.Event) error {
+	if e.Err != "" {
+		e.Err = m.mask(e.Err)
+	}
 	return m.Recorder.Append(e)
+}
+
+func (m *maskingJournal) mask(text string) string {
+	const most = 1000
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	masked, known := m.masked[text]
+	if !known {
+		if len(m.masked) == most {
+			clear(m.masked)
+		}
+		masked = m.endpoint.Mask(text)
+		m.masked[text] = masked
+	}
+	return masked
 }
 
 // maskingWriter removes the secrets of an endpoint from what it writes.

@@ -14,7 +14,7 @@ func (r *recorder) Flush() error                 { return nil }
 
 func TestHistoryHasNoPassword(t *testing.T) {
 	r := &recorder{}
-	m := maskingJournal{r, plan.NewEndpoint("postgres://ali:open%20sesame@db")}
+	m := maskJournal(r, plan.NewEndpoint("postgres://ali:open%20sesame@db"))
 	if err := m.Append(history.Event{Err: `dial "postgres://ali:open%20sesame@db": "open sesame" is wrong`}); err != nil {
 		t.Fatal(err)
 	}

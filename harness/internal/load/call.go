@@ -35,7 +35,7 @@ type call struct {
 }
 
 // performCall makes one call, in the task of the worker.
-func (l *Loop) performCall(ctx context.Context, c *call) {
+func (l *Loop) performCall(ctx context.Context, limits *timeouts, c *call) {
 	if c.client == nil {
 		c.began = l.Now()
 		cl, err := l.open(ctx, c)
@@ -47,12 +47,11 @@ func (l *Loop) performCall(ctx context.Context, c *call) {
 			// A node that refuses connections would otherwise be asked
 			// thousands of times a second.
 			_ = l.Runtime.Sleep(ctx, min(100*time.Millisecond, l.OpTimeout)) // waking up early does no harm
-			l.deliver(c)
 			return
 		}
 		c.client = cl
 	}
-	opCtx, cancel := l.Runtime.WithTimeout(ctx, l.OpTimeout)
+	opCtx, cancel := limits.next()
 	defer cancel()
 	if !l.begin(c, l.Now()) {
 		c.client.closeLater(l.Runtime)
@@ -71,7 +70,6 @@ func (l *Loop) performCall(ctx context.Context, c *call) {
 		c.client.closeLater(l.Runtime)
 		c.client = nil
 	}
-	l.deliver(c)
 }
 
 // open connects a worker. If the driver panics, open returns an error.
@@ -141,7 +139,8 @@ func (l *Loop) abandonCall(c *call) {
 	// with a copy of the record that has no connection.
 	fresh := &call{op: c.op, worker: c.worker, process: c.process, node: c.node, completed: true, end: c.end}
 	l.workers[c.worker].call = fresh
-	l.deliver(fresh)
+	l.delivered = append(l.delivered, fresh)
+	l.Runtime.Wake()
 }
 
 func (c *call) event(at time.Duration, kind history.Kind) history.Event {

@@ -1,7 +1,7 @@
 // Package load sends the operations of a workload to a system, and records each call.
 //
-// One task asks the generator for operations and gives them to the workers. A run in
-// the simulator uses the same code, but its cluster has a Runtime with virtual time.
+// One task at a time asks the generator for operations and gives them to the workers. A run
+// in the simulator uses the same code, but its cluster has a Runtime with virtual time.
 package load
 
 import (
@@ -53,14 +53,24 @@ type Loop struct {
 	// ownsTimeline is false if others record there, too.
 	ownsTimeline bool
 
+	// mu protects the following fields and the source, while Drive runs.
+	mu        sync.Mutex
 	workers   []worker
 	places    *workerNodes
 	all, free []int
 	processes []int
 	inFlight  int
-
-	mu        sync.Mutex
 	delivered []*call
+}
+
+// drive is the state of one call of Loop.Drive.
+type drive struct {
+	ctx, stop context.Context
+	src       gen.Source
+	// done is true when no more operations start.
+	done bool
+	// askAt is when the source wants to be asked again, and wakeAt is when Drive wakes up by itself.
+	askAt, wakeAt time.Duration
 }
 
 type worker struct {
@@ -124,43 +134,95 @@ func (l *Loop) Drive(ctx, stop context.Context, src gen.Source) error {
 	if l.ownsTimeline { // the caller may have changed these fields since Start
 		l.timeline.journal, l.timeline.judge, l.timeline.watch = l.Journal, l.Judge, l.Watch
 	}
-	done := false
+	d := &drive{ctx: ctx, stop: stop, src: src}
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	for {
-		l.collectCalls(src)
-		done = done || stop.Err() != nil || ctx.Err() != nil || l.timeline.Err() != nil
-		if done && l.inFlight == 0 {
+		for c := l.nextCall(d); c != nil; c = l.nextCall(d) {
+			l.startTask(d, c)
+		}
+		if d.done && l.inFlight == 0 {
 			return l.timeline.Err()
 		}
-		step, st := gen.Step{At: history.Forever}, gen.Wait
-		if !done {
-			step, st = src.Next(gen.View{Now: l.Now(), All: l.all, Free: l.free, Processes: l.processes})
-		}
-		switch st {
-		case gen.Ready:
-			l.dispatch(ctx, src, step)
-		case gen.Done:
-			done = true
-		case gen.Wait:
-			l.waitForEvent(ctx, stop, step.At)
-		}
+		l.waitForEvent(d)
 	}
 }
 
-// waitForEvent waits until an event occurs, the given time is reached, or a
-// call times out.
-func (l *Loop) waitForEvent(ctx, stop context.Context, at time.Duration) {
+// nextCall tells the source of the finished calls, and returns the call that must start
+// now, or nil.
+func (l *Loop) nextCall(d *drive) *call {
+	l.collectCalls(d.src)
+	d.askAt = history.Forever
+	d.done = d.done || d.stop.Err() != nil || d.ctx.Err() != nil || l.timeline.Err() != nil
+	if d.done {
+		return nil
+	}
+	now := l.Now()
+	step, st := d.src.Next(gen.View{Now: now, All: l.all, Free: l.free, Processes: l.processes})
+	switch st {
+	case gen.Ready:
+		return l.dispatch(d.src, step, now)
+	case gen.Done:
+		d.done = true
+	case gen.Wait:
+		d.askAt = step.At
+	}
+	return nil
+}
+
+// startTask makes a call in a new task, and then those that the task gets by itself.
+func (l *Loop) startTask(d *drive, c *call) {
+	l.Runtime.Go(func() {
+		limits := &timeouts{runtime: l.Runtime, parent: d.ctx, limit: l.OpTimeout}
+		defer limits.close()
+		for c != nil {
+			l.performCall(d.ctx, limits, c)
+			c = l.deliver(d, c)
+		}
+	})
+}
+
+// deliver hands a finished call over, and returns the next call of the same task, or nil.
+//
+// In real time, the task asks the source itself: waking Drive and starting a task would cost
+// more than a call of a fast server. In virtual time, that would change the history of a seed.
+func (l *Loop) deliver(d *drive, finished *call) (next *call) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.delivered = append(l.delivered, finished)
+	abandoned := l.workers[finished.worker].call != finished // then d may have ended long ago
+	if isRealTime(l.Runtime) && !abandoned {
+		next = l.nextCall(d)
+	}
+	// Drive is needed if another worker could start, or if it would sleep too long.
+	if next == nil || len(l.free) > 0 || next.due < d.wakeAt {
+		l.Runtime.Wake()
+	}
+	return next
+}
+
+// waitForEvent waits until an event occurs, the source wants to be asked, or a
+// call times out. Meanwhile, it does not hold mu.
+func (l *Loop) waitForEvent(d *drive) {
+	at := d.askAt
 	for _, w := range l.workers {
 		if w.call != nil {
 			at = min(at, w.call.due)
 		}
 	}
+	d.wakeAt = at
 	if at != history.Forever {
 		at += l.timeline.Origin
 	}
+	stop := d.stop
 	if stop.Err() != nil {
-		stop = context.WithoutCancel(ctx)
+		stop = context.WithoutCancel(d.ctx)
 	}
-	l.Runtime.Wait(stop, at)
+	l.mu.Unlock()
+	func() {
+		defer l.mu.Lock()
+		l.Runtime.Wait(stop, at)
+	}()
 	for w := range l.workers {
 		if c := l.workers[w].call; c != nil && l.Now() >= c.due {
 			l.abandonCall(c)
@@ -169,7 +231,7 @@ func (l *Loop) waitForEvent(ctx, stop context.Context, at time.Duration) {
 }
 
 // dispatch gives a step to its worker.
-func (l *Loop) dispatch(ctx context.Context, src gen.Source, step gen.Step) {
+func (l *Loop) dispatch(src gen.Source, step gen.Step, now time.Duration) *call {
 	i := slices.Index(l.free, step.Worker)
 	if i < 0 {
 		panic(fmt.Sprintf("harness: source gave an operation to worker %d, which is not free", step.Worker))
@@ -181,20 +243,17 @@ func (l *Loop) dispatch(ctx context.Context, src gen.Source, step gen.Step) {
 		node: l.places.node(step.Worker), client: w.client, meant: step.Due,
 		refusing: l.places.refuses[l.places.at[step.Worker]], connect: l.connectTimeout(w),
 	}
-	c.due = l.Now() + c.connect + l.OpTimeout + grace
+	c.due = now + c.connect + l.OpTimeout + grace
 	w.call = c
 	l.inFlight++
-	e := c.event(l.Now(), history.Invoke)
-	src.Observe(c.worker, e)
-	l.Runtime.Go(func() { l.performCall(ctx, c) })
+	src.Observe(c.worker, c.event(now, history.Invoke))
+	return c
 }
 
 // collectCalls takes the finished calls from the workers.
 func (l *Loop) collectCalls(src gen.Source) {
-	l.mu.Lock()
 	delivered := l.delivered
-	l.delivered = nil
-	l.mu.Unlock()
+	l.delivered = delivered[:0]
 	for _, c := range delivered {
 		w := &l.workers[c.worker]
 		if w.call != c {
@@ -220,13 +279,6 @@ func (l *Loop) collectCalls(src gen.Source) {
 		l.free = append(l.free, c.worker)
 		src.Observe(c.worker, c.end)
 	}
-}
-
-func (l *Loop) deliver(c *call) {
-	l.mu.Lock()
-	l.delivered = append(l.delivered, c)
-	l.mu.Unlock()
-	l.Runtime.Wake()
 }
 
 // Reconnect sends every worker back to its home node, and makes it open a new

@@ -27,6 +27,11 @@ func RuntimeOf(c *cluster.Cluster) cluster.Runtime {
 	return RealTime()
 }
 
+func isRealTime(rt cluster.Runtime) bool {
+	_, ok := rt.(*realTime)
+	return ok
+}
+
 func (r *realTime) Now() time.Duration { return time.Since(r.start) }
 
 func (r *realTime) Go(f func()) { go f() }

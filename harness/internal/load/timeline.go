@@ -22,10 +22,14 @@ type Timeline struct {
 	Faults atomic.Int32
 	// Invoked, Infos and OKs count the events of clients.
 	Invoked, Infos, OKs atomic.Int64
+	// JudgeUpTo, unless it is 0, is a number of calls a second. When the clients get faster, the
+	// judge gets no more events, because it would take their time.
+	JudgeUpTo float64
 
 	journal history.Recorder
 	judge   *early.Judge
 	watch   func(history.Event)
+	outrun  atomic.Bool // see JudgeUpTo
 
 	mu  sync.Mutex
 	err error
@@ -56,12 +60,20 @@ func (t *Timeline) Record(e history.Event) {
 		t.mu.Unlock()
 		t.Runtime.Wake()
 	}
-	if t.judge != nil {
+	if t.judge != nil && !t.outranJudge(e.Time) {
 		t.judge.Add(e)
 	}
 	if t.watch != nil {
 		t.watch(e)
 	}
+}
+
+// outranJudge stays true, because a history with a gap would look invalid.
+func (t *Timeline) outranJudge(now time.Duration) bool {
+	if t.JudgeUpTo > 0 && !t.outrun.Load() && float64(t.Invoked.Load()) > t.JudgeUpTo*(1+now.Seconds()) {
+		t.outrun.Store(true)
+	}
+	return t.outrun.Load()
 }
 
 // Flush writes the journal out. If that fails, so does the next Record.

@@ -34,6 +34,8 @@ type Config struct {
 	Found      func(checker.Result) bool
 	FinalReads bool
 	Boot       time.Duration
+	// JudgeOnlyTells is true if Found never ends the run. Then very fast clients do without the judge.
+	JudgeOnlyTells bool
 	// With NoRecovery and NoConvergence, the run does not wait until it can prove these findings.
 	NoRecovery, NoConvergence bool
 	// Removed is true if the cluster is removed after the run, so that an

@@ -80,6 +80,9 @@ func begin(ctx, stop context.Context, c Config) *run {
 	}
 	cl := c.System.Cluster()
 	r.timeline = load.NewTimeline(load.RuntimeOf(cl), c.Journal, c.Judge, r.observe)
+	if c.JudgeOnlyTells && c.Plan.Rate == 0 {
+		r.timeline.JudgeUpTo = tellUpTo
+	}
 	r.clients = c.Remote
 	if c.Remote == nil {
 		r.clients = load.NewLocal(load.NewSetup(c.Plan, c.System, c.Workload), r.timeline)

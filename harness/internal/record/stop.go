@@ -16,6 +16,10 @@ import (
 // judgeEvery is how often the growing history is judged.
 const judgeEvery = time.Second
 
+// tellUpTo is the number of calls a second up to which a run without a rate is judged only to
+// tell the user early. Judging takes a fifth of the time of fast clients.
+const tellUpTo = 2000
+
 // stopAtViolation judges the growing history again and again, until Found wants the
 // run to end.
 func (r *run) stopAtViolation() {

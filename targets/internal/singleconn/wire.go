@@ -53,7 +53,7 @@ func Until(ctx context.Context, cut func(), call func(context.Context) error) er
 		cut()
 		return err
 	}
-	stop := context.AfterFunc(ctx, cut)
+	stop := afterFunc(ctx, cut)
 	err := call(context.WithoutCancel(ctx))
 	if stop() {
 		return err
@@ -63,6 +63,14 @@ func Until(ctx context.Context, cut func(), call func(context.Context) error) er
 		return fmt.Errorf("%w: %w", ctx.Err(), err)
 	}
 	return nil
+}
+
+// afterFunc is context.AfterFunc, without its cost for a context that has the method itself.
+func afterFunc(ctx context.Context, f func()) (stop func() bool) {
+	if own, ok := ctx.(interface{ AfterFunc(func()) func() bool }); ok {
+		return own.AfterFunc(f)
+	}
+	return context.AfterFunc(ctx, f)
 }
 
 // closeNow closes the network connection directly, because TLS would send a
