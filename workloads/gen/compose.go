@@ -67,7 +67,9 @@ func (t *turns) nextOrder(n int) []int {
 		}
 	}
 	if n > 0 {
-		t.order = append(t.order[1:], t.order[0])
+		first := t.order[0]
+		copy(t.order, t.order[1:])
+		t.order[n-1] = first
 	}
 	return t.order
 }
@@ -115,7 +117,10 @@ func (s *synchronize) Next(v View) (Step, Status) {
 // restrictTo limits a view to some of its workers, which must be in ascending
 // order.
 func (v View) restrictTo(workers []int) View {
-	free := make([]int, 0, len(workers))
+	if len(workers) == len(v.All) {
+		return v
+	}
+	free := make([]int, 0, len(v.Free))
 	for _, w := range v.Free {
 		if contains(workers, w) {
 			free = append(free, w)

@@ -107,8 +107,12 @@ func SplitKeyed(b json.RawMessage) (key int, value json.RawMessage, err error) {
 	if !ok {
 		return 0, nil, fmt.Errorf("split keyed value: want [key, value], got %s", b)
 	}
-	if err := json.Unmarshal(k, &key); err != nil {
+	if key, err := strconv.Atoi(string(k)); err == nil {
+		return key, v, nil
+	}
+	var other int
+	if err := json.Unmarshal(k, &other); err != nil {
 		return 0, nil, fmt.Errorf("split keyed value: key is no integer: %w", err)
 	}
-	return key, v, nil
+	return other, v, nil
 }

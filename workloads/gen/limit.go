@@ -1,6 +1,9 @@
 package gen
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Limit ends src after n operations.
 func Limit(n int, src Source) Source { return &limit{Source: src, left: n} }
@@ -57,9 +60,14 @@ type processLimit struct {
 	Source
 	n    int
 	seen map[int]bool
+	// all and processes are those of the last view that was counted.
+	all, processes []int
 }
 
 func (p *processLimit) Next(v View) (Step, Status) {
+	if slices.Equal(v.All, p.all) && slices.Equal(v.Processes, p.processes) {
+		return p.Source.Next(v)
+	}
 	// Count all processes that src may choose, because its choice is not known
 	// yet.
 	fresh := 0
@@ -74,5 +82,6 @@ func (p *processLimit) Next(v View) (Step, Status) {
 	for _, w := range v.All {
 		p.seen[v.Processes[w]] = true
 	}
+	p.all, p.processes = slices.Clone(v.All), slices.Clone(v.Processes)
 	return p.Source.Next(v)
 }

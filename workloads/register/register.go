@@ -105,7 +105,7 @@ func (k *keySource) nextOp() gen.Op {
 		return gen.Op{F: "write", Value: strconv.AppendInt(nil, int64(k.next), 10)}
 	}
 	k.next++
-	return gen.Op{F: "cas", Value: fmt.Appendf(nil, "[%d,%d]", k.seen, k.next)}
+	return gen.Op{F: "cas", Value: workloads.AppendInts(make([]byte, 0, 16), []int{k.seen, k.next})}
 }
 
 func (k *keySource) Observe(_ int, e history.Event) {
@@ -115,16 +115,12 @@ func (k *keySource) Observe(_ int, e history.Event) {
 	if e.Kind != history.OK {
 		return
 	}
+	value := e.Value
 	if e.F == "cas" {
-		var pair [2]int
-		if json.Unmarshal(e.Value, &pair) == nil {
-			k.seen = pair[1]
-		}
-		return
+		_, value, _ = history.SplitPair(value)
 	}
-	var v *int
-	if json.Unmarshal(e.Value, &v) == nil && v != nil {
-		k.seen = *v
+	if v, err := strconv.Atoi(string(value)); err == nil {
+		k.seen = v
 	}
 }
 
