@@ -27,6 +27,8 @@ type Conn struct {
 	node string
 	// primary is true if answers from replicas are rejected.
 	primary bool
+	// lone is true if no other server can become the primary, so that reads need not ask for the role.
+	lone bool
 	// wait is the number of replicas that each write waits for.
 	wait   int
 	fenced bool
@@ -61,7 +63,28 @@ func (s *system) Open(ctx context.Context, node string, _ int) (io.Closer, error
 			return nil, targets.NotApplied(errors.Join(err, ses.close()))
 		}
 	}
+	if c.primary && len(s.Cluster().Nodes) == 1 {
+		c.lone, err = ses.isLonePrimary(ctx)
+		if err != nil {
+			return nil, targets.NotApplied(errors.Join(err, ses.close()))
+		}
+	}
 	return c, nil
+}
+
+// isLonePrimary returns true if the server is a primary without replicas. If it refuses to
+// tell, as it does while it loads its data, each read will ask again.
+func (s *session) isLonePrimary(ctx context.Context) (bool, error) {
+	replies, err := s.executeAll(ctx, command{"ROLE"})
+	if err != nil {
+		return false, err
+	}
+	role, _ := replies[0].value.([]any)
+	if len(role) != 3 || parseRole(role) != "master" {
+		return false, nil
+	}
+	replicas, ok := role[2].([]any)
+	return ok && len(replicas) == 0, nil
 }
 
 // Close closes the connection without waiting for running calls.
@@ -182,7 +205,7 @@ func parseRole(answer any) string {
 
 // runRead executes one reading command.
 func (c *Conn) runRead(ctx context.Context, r command) (any, error) {
-	if !c.primary {
+	if !c.primary || c.lone {
 		return c.s.execute(ctx, r)
 	}
 	results, err := c.runAtomically(ctx, []command{r}, false)

@@ -87,10 +87,10 @@ func (s *session) exchange(commands []command) ([]reply, error) {
 	replies := make([]reply, len(commands))
 	for i, c := range commands {
 		v, err := s.conn.Receive()
-		if answered := redis.Error(""); err != nil && !errors.As(err, &answered) {
-			return nil, fmt.Errorf("%s: %w", c.name(), err)
-		}
 		if err != nil {
+			if answered := redis.Error(""); !errors.As(err, &answered) {
+				return nil, fmt.Errorf("%s: %w", c.name(), err)
+			}
 			err = classifyError(fmt.Errorf("%s: %w", c.name(), err))
 		}
 		replies[i] = reply{v, err}

@@ -58,15 +58,26 @@ func (c *Conn) Closed() bool { return c.s.IsClosed() }
 // because the availability check distinguishes between a time-out and a
 // refusal.
 func (c *Conn) query(ctx context.Context, column string, args ...any) (string, error) {
-	row, err := c.s.Row(ctx, askRole+", "+column, args...)
+	row, err := c.keptRow(ctx, askRole+", "+column, args...)
 	if err != nil {
 		return "", Classify(err)
 	}
 	return row[2], c.checkRole(row)
 }
 
+// keptRow returns the only row of a statement that the session sends again and again.
+func (c *Conn) keptRow(ctx context.Context, sql string, args ...any) ([]string, error) {
+	if err := c.s.keep(ctx, sql); err != nil {
+		return nil, err
+	}
+	return c.s.Row(ctx, sql, args...)
+}
+
 // executeWrite executes a write and returns how many rows it changed.
 func (c *Conn) executeWrite(ctx context.Context, sql string, args ...any) (int64, error) {
+	if err := c.s.keep(ctx, sql); err != nil {
+		return 0, c.refused(err)
+	}
 	n, err := c.s.executeWrite(ctx, sql, args...)
 	return n, c.refused(err)
 }
@@ -95,7 +106,7 @@ func (c *Conn) Write(ctx context.Context, key, v int) error {
 // update, and then find a new value. The statement still returns the value from
 // before, which is `old`, so the new value is unknown.
 func (c *Conn) CAS(ctx context.Context, key, old, new int) (register.Swap, error) {
-	row, err := c.s.Row(ctx, `WITH swapped AS (UPDATE kv SET v = $3 WHERE k = $1 AND v = $2 RETURNING 1)
+	row, err := c.keptRow(ctx, `WITH swapped AS (UPDATE kv SET v = $3 WHERE k = $1 AND v = $2 RETURNING 1)
 		SELECT (SELECT count(*) FROM swapped), coalesce((SELECT v FROM kv WHERE k = $1)::text, '')`, key, old, new)
 	if err := errors.Join(err, checkWarnings(c.s.warnings)); err != nil {
 		return register.Swap{}, c.refused(err)

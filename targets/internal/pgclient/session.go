@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"net"
 	"net/netip"
 	"net/url"
@@ -26,6 +27,8 @@ type Session struct {
 	*pgconn.PgConn
 	wire     *singleconn.Wire
 	warnings []*pgconn.Notice
+	// kept has the names of the statements that the server has prepared, by their texts.
+	kept map[string]string
 }
 
 // Login returns the settings of the driver for a URL with the user, the password, the
@@ -62,7 +65,7 @@ func Connect(ctx context.Context, conn net.Conn, config *pgconn.Config, schema s
 }
 
 func openSession(ctx context.Context, conn net.Conn, config *pgconn.Config) (*Session, error) {
-	s := &Session{wire: singleconn.NewWire(conn)}
+	s := &Session{wire: singleconn.NewWire(conn), kept: map[string]string{}}
 	config.DialFunc = s.wire.TakeConn
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		if n.SeverityUnlocalized == "WARNING" || n.Severity == "WARNING" {
@@ -91,11 +94,35 @@ func (s *Session) execute(ctx context.Context, sql string, args ...any) *pgconn.
 	s.warnings = nil
 	r := &pgconn.Result{}
 	err := s.wire.Until(ctx, func(ctx context.Context) error {
-		r = s.ExecParams(ctx, sql, values, nil, nil, nil).Read()
+		if name, ok := s.kept[sql]; ok {
+			r = s.ExecPrepared(ctx, name, values, nil, nil).Read()
+		} else {
+			r = s.ExecParams(ctx, sql, values, nil, nil, nil).Read()
+		}
 		return r.Err
 	})
 	r.Err = err
 	return r
+}
+
+// keep lets the server parse and plan a statement only once in this session. It is not for
+// the statements of transactions, whose plans must follow the settings of the planner.
+func (s *Session) keep(ctx context.Context, sql string) error {
+	if _, ok := s.kept[sql]; ok {
+		return nil
+	}
+	if s.IsClosed() {
+		return targets.ErrClosed
+	}
+	name := fmt.Sprintf("capstan_%08x", crc32.ChecksumIEEE([]byte(sql))) // behind a pooler, it must not name another statement
+	err := s.wire.Until(ctx, func(ctx context.Context) error {
+		_, err := s.Prepare(ctx, name, sql, nil)
+		return err
+	})
+	if err == nil {
+		s.kept[sql] = name
+	}
+	return err
 }
 
 // query returns the rows of a statement as text.
