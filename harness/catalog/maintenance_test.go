@@ -77,6 +77,9 @@ func TestMaintenance(t *testing.T) {
 				err := deploy.Poll(ctx, time.Second, func() error { // the last task may have caused an election
 					proof, err := system.Cluster().Maintenance[task](ctx, nodes[len(nodes)-1])
 					t.Logf("%s: %s, %v", task, proof, err)
+					if err != nil && strings.Contains(err.Error(), "nothing to do") { // no client has written
+						return nil
+					}
 					return err
 				})
 				if err != nil {

@@ -23,8 +23,9 @@ import (
 var defaults string
 
 const (
-	syncPeriod = "commitlog_sync_period"
-	sizes      = "memtable_heap_space memtable_offheap_space file_cache_size key_cache_size counter_cache_size row_cache_size " +
+	syncPeriod   = "commitlog_sync_period"
+	paxosVariant = "paxos_variant"
+	sizes        = "memtable_heap_space memtable_offheap_space file_cache_size key_cache_size counter_cache_size row_cache_size " +
 		"networking_cache_size index_summary_capacity prepared_statements_cache_size repair_session_space"
 )
 
@@ -49,7 +50,7 @@ func scheme(spec targets.Spec) settings.Scheme {
 				{Value: "on", Sets: settings.Pairs("hinted_handoff_enabled=true")},
 				{Value: "off", Sets: settings.Pairs("hinted_handoff_enabled=false")},
 			}},
-			settings.Direct(levelPaxos, "paxos_variant", "v1", "v2"),
+			settings.Direct(levelPaxos, paxosVariant, "v1", "v2"),
 			settings.Direct(levelCommitlog, levelCommitlog, "periodic", "batch"),
 		},
 	}
@@ -72,49 +73,72 @@ func tuning() settings.List {
 func canonical(name, value string) (string, string) {
 	for suffix, unit := range map[string]string{"_in_ms": "ms", "_in_kb": "KiB", "_in_mb": "MiB"} {
 		now, isOld := strings.CutSuffix(name, suffix)
-		if _, ours := tuning().Find(now); isOld && (ours || settings.Matches(sizes+" *request_timeout", now)) {
+		if _, ours := tuning().Find(now); isOld && (ours || settings.Matches(sizes+" *request_timeout column_index_size", now)) {
 			return now, value + unit
 		}
 	}
 	return name, value
 }
 
-// config returns a node's cassandra.yaml. All nodes are seeds with a fixed
+// config returns the settings of a node's cassandra.yaml. All nodes are seeds with a fixed
 // token, so that they can start in parallel. Nodes find each other by name.
-func (r ring) config(l settings.List, node string) []byte {
+func (r ring) config(l settings.List, node string) settings.List {
 	l = settings.Pairs(levelCommitlog + "=periodic").With(l...)
 	if l.Values()[levelCommitlog] != "periodic" { // the server would refuse it
 		l = l.Where(func(s settings.Setting) bool { return s.Name != syncPeriod })
 	}
 	seeds := `[{class_name: org.apache.cassandra.locator.SimpleSeedProvider, parameters: [{seeds: "%s"}]}]`
-	l = l.With(settings.Pairs(
+	return l.With(settings.Pairs(
 		"cluster_name=capstan", fmt.Sprintf(`initial_token="%s"`, r.token(node)), "seed_provider="+fmt.Sprintf(seeds, strings.Join(r.names, ",")),
 		"listen_address="+node, "rpc_address=0.0.0.0", "broadcast_rpc_address="+node, fmt.Sprintf("native_transport_port=%d", port),
 		"data_file_directories=[/var/lib/cassandra/data]", "commitlog_directory=/var/lib/cassandra/commitlog",
 		"saved_caches_directory=/var/lib/cassandra/saved_caches", "hints_directory=/var/lib/cassandra/hints",
 	)...)
-	return []byte(l.JSON("") + "\n")
 }
 
 // configuration says where the settings go, and how they are read back.
 func (s *system) configuration(spec targets.Spec) *deploy.Settings {
 	write := func(n docker.NodeSpec, l settings.List) {
-		n.Server.Files = append(n.Server.Files, docker.File{Path: "/capstan/cassandra.yaml", Mode: 0o644, Content: s.ring.config(l, n.Name)})
+		l = s.ring.config(l, n.Name)
+		// entry.sh chooses one of the files.
+		for i, form := range []settings.List{l, forRelease40(l), forRelease3(l)} {
+			path := "/capstan/" + []string{"cassandra", "cassandra-4.0", "cassandra-3"}[i] + ".yaml"
+			n.Server.Files = append(n.Server.Files, docker.File{Path: path, Mode: 0o644, Content: []byte(form.JSON("") + "\n")})
+		}
 	}
 	return &deploy.Settings{Scheme: scheme(spec), Write: write, Read: s.readSettings}
 }
 
-// readSettings reads the virtual table of settings. A server refuses to start with an unknown setting, but the table
-// lacks some nested ones, and has lists in a form of its own.
-func (s *system) readSettings(ctx context.Context, node string, written settings.List) (settings.Values, error) {
+// listSettings reads the virtual table of settings. The result is empty for a release without one.
+func (s *system) listSettings(ctx context.Context, node string) (settings.Values, error) {
 	values := settings.Values{}
 	err := s.withSession(ctx, node, func(ctx context.Context, ses *cqlclient.Session, _ string) error {
+		if s.oldProtocol.Load() {
+			return nil
+		}
 		rows := ses.Query("SELECT name, value FROM system_views.settings").Consistency(gocql.One).IterContext(ctx)
 		for name, now := "", ""; rows.Scan(&name, &now); {
 			values[name] = settings.Value{Now: now}
 		}
 		return rows.Close()
 	})
+	return values, err
+}
+
+// knowsSetting returns false only if the first node answers, and does not list the setting.
+func (s *system) knowsSetting(ctx context.Context, name string) bool {
+	values, err := s.listSettings(ctx, s.Cluster().Nodes[0])
+	_, listed := values[name]
+	return listed || err != nil
+}
+
+// readSettings returns what a node lists. A server refuses to start with an unknown setting, but the table
+// lacks some nested ones, and has lists in a form of its own.
+func (s *system) readSettings(ctx context.Context, node string, written settings.List) (settings.Values, error) {
+	values, err := s.listSettings(ctx, node)
+	if _, listed := values[paxosVariant]; !listed && err == nil && cmp.Or(written.Values()[paxosVariant], "v1") != "v1" {
+		written = written.Where(func(w settings.Setting) bool { return w.Name != paxosVariant }) // the server did not get it
+	}
 	usual := settings.Pairs(strings.Fields(defaults)...)
 	for _, w := range written {
 		v, listed := values[w.Name]
@@ -124,7 +148,7 @@ func (s *system) readSettings(ctx context.Context, node string, written settings
 		}
 		values[w.Name] = v
 	}
-	if values[levelCommitlog].Now != "periodic" {
+	if cmp.Or(values[levelCommitlog].Now, written.Values()[levelCommitlog]) != "periodic" {
 		values[syncPeriod] = settings.Value{Ignored: "commitlog_sync is not periodic"}
 	}
 	return values, err

@@ -24,3 +24,8 @@ func TestConformDatacenters(t *testing.T) {
 	testneeds.Asked(t, testneeds.Night)
 	targettest.Run(t, cassandra.Target{}, "dcs", "read=LOCAL_SERIAL", "write=LOCAL_SERIAL")
 }
+
+func TestConformOldRelease(t *testing.T) {
+	testneeds.Asked(t, testneeds.Night)
+	targettest.Run(t, cassandra.Target{}, "rf3", "version=3.11")
+}

@@ -27,14 +27,22 @@ for p in java.base/java.lang java.base/java.lang.module java.base/java.lang.refl
 	open="$open --add-opens $p=ALL-UNNAMED"
 done
 
+export JDK_JAVA_OPTIONS="$open" # Java 8 would refuse them as arguments
+
+# The classes of a release tell which form of the configuration it takes.
+has() { grep -qs "org/apache/cassandra/$1.class" "$home"/lib/*cassandra-[0-9a]*.jar; }
+config=cassandra.yaml
+has config/DurationSpec || config=cassandra-4.0.yaml
+has db/virtual/SettingsTable || config=cassandra-3.yaml
+
 # For a small heap and few CPUs, use the serial garbage collector and only the
 # fast compiler. Do not verify the bytecode of a released server, which saves a
 # quarter of the processor time of a start.
-exec java $open -javaagent:"$(ls "$home"/lib/jamm-*.jar)" -cp "/capstan:$home/lib/*" \
+exec java -javaagent:"$(ls "$home"/lib/jamm-*.jar)" -cp "/capstan:$home/lib/*" \
 	-Xms"$HEAP" -Xmx"$HEAP" -Xss512k -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
 	-XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -XX:MaxDirectMemorySize=192M -XX:+PerfDisableSharedMem -XX:+ExitOnOutOfMemoryError \
 	-Djdk.attach.allowAttachSelf=true -Djava.net.preferIPv4Stack=true -Dfile.encoding=UTF-8 \
-	-Dlogback.configurationFile=logback.xml -Dcassandra.config=file:///capstan/cassandra.yaml \
+	-Dlogback.configurationFile=logback.xml -Dcassandra.config="file:///capstan/$config" \
 	-Dcassandra.storagedir="$data" -Dcassandra.logdir=/tmp -Dcassandra-foreground=yes \
 	-Dcassandra.jmx.local.port=7199 -Dcom.sun.management.jmxremote.authenticate=false \
 	"$@" org.apache.cassandra.service.CassandraDaemon

@@ -24,11 +24,22 @@ func (s *system) tasks() map[string]func(context.Context, string) (string, error
 			if s.Cluster().Exec == nil {
 				return "", errors.New("capstan runs nodetool only in Docker")
 			}
-			_, err := s.Cluster().Exec(ctx, node, append([]string{"sh", "-c", nodetool, "nodetool"}, words...)...)
-			return "nodetool " + strings.Join(words, " ") + " has succeeded", err
+			before := s.dataFiles(ctx, node)
+			if _, err := s.Cluster().Exec(ctx, node, append([]string{"sh", "-c", nodetool, "nodetool"}, words...)...); err != nil {
+				return "", err
+			}
+			// A repair compares the replicas, even if it then changes nothing.
+			if name != "repair" && s.dataFiles(ctx, node) == before {
+				return "", errors.New("nothing to do: nodetool " + name + " has changed no data file")
+			}
+			return "nodetool " + strings.Join(words, " ") + " has succeeded", nil
 		}
 	}
 	return all
+}
+
+func (s *system) dataFiles(ctx context.Context, node string) string {
+	return s.Output(ctx, node, "sh", "-c", "echo /var/lib/cassandra/data/"+s.keyspace+"/*/*-Data.db")
 }
 
 // thresholds make a node flush its memtables, recycle its commit log, and index its partitions within seconds.

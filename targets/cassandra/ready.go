@@ -8,6 +8,7 @@ import (
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
+	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/deploy"
 	"github.com/capstan-dev/capstan/targets/internal/cqlclient"
 )
@@ -20,7 +21,18 @@ const everywhere = "capstan_everywhere"
 // are missing. Then Ready waits until every node answers, knows all other
 // nodes, and has the same schema. A write through any node must also arrive on
 // all nodes.
-func (s *system) Ready(ctx context.Context) error { return s.Await(ctx, s.checkReady) }
+func (s *system) Ready(ctx context.Context) error {
+	if err := s.Await(ctx, s.checkReady); err != nil {
+		return err
+	}
+	if s.Spec.Levels[levelRepair] == "none" && s.oldProtocol.Load() {
+		return &targets.LacksError{Field: "level." + levelRepair, Values: []string{"none"}, Why: "this release of Cassandra always repairs"}
+	}
+	if s.Spec.Levels[levelPaxos] == "v2" && !s.knowsSetting(ctx, paxosVariant) {
+		return &targets.LacksError{Field: "level." + levelPaxos, Values: []string{"v2"}, Why: "this release of Cassandra has only one Paxos"}
+	}
+	return nil
+}
 
 // checkReady returns an error if the cluster is not ready at this moment.
 func (s *system) checkReady(ctx context.Context) error {
@@ -74,7 +86,7 @@ func (s *system) checkNode(ctx context.Context, ses *cqlclient.Session, _ string
 	if err := ses.Query("SELECT release_version FROM system.local").Consistency(gocql.One).ScanContext(ctx, &version); err != nil {
 		return err
 	}
-	if err := ses.Query("SELECT count(*) FROM system.peers_v2").Consistency(gocql.One).ScanContext(ctx, &peers); err != nil {
+	if err := ses.Query("SELECT count(*) FROM system.peers").Consistency(gocql.One).ScanContext(ctx, &peers); err != nil {
 		return err
 	}
 	s.SetVersion("cassandra", version)
@@ -88,7 +100,9 @@ func (s *system) checkNode(ctx context.Context, ses *cqlclient.Session, _ string
 // and the tables of the workloads in it.
 func (s *system) tables(r ring) []string {
 	with := " WITH read_repair = 'BLOCKING'"
-	if s.Spec.Levels[levelRepair] == "none" {
+	if s.oldProtocol.Load() { // the option is as new as the protocol
+		with = ""
+	} else if s.Spec.Levels[levelRepair] == "none" {
 		with = " WITH read_repair = 'NONE'"
 	}
 	all := []string{"CREATE KEYSPACE IF NOT EXISTS " + s.keyspace + " WITH replication = " + r.replication(replicas)}
@@ -173,7 +187,7 @@ func checkWrites(ctx context.Context, ses *cqlclient.Session, node string, schem
 // nodeTime asks a node for its time. The answer is in milliseconds.
 func (s *system) nodeTime(ctx context.Context, node string) (t time.Time, err error) {
 	err = s.withSession(ctx, node, func(ctx context.Context, ses *cqlclient.Session, _ string) error {
-		return ses.Query("SELECT currentTimestamp() FROM system.local").Consistency(gocql.One).ScanContext(ctx, &t)
+		return ses.Query("SELECT toTimestamp(now()) FROM system.local").Consistency(gocql.One).ScanContext(ctx, &t)
 	})
 	return t, err
 }

@@ -5,9 +5,13 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"regexp"
 
 	"github.com/capstan-dev/capstan/targets/internal/cqlclient"
 )
+
+// refusesProtocol matches text, because the driver keeps no type of the error.
+var refusesProtocol = regexp.MustCompile(`(?i)(unsupported|beta version of the) protocol|unexpected protocol version`)
 
 func (s *system) connect(ctx context.Context, node string) (*cqlclient.Session, error) {
 	addr, err := s.Addr(node, port)
@@ -28,7 +32,14 @@ func (s *system) connect(ctx context.Context, node string) (*cqlclient.Session, 
 	if e.URL != nil && e.User != nil {
 		n.User = url.UserPassword(e.User.Username(), e.Password())
 	}
+	if s.oldProtocol.Load() {
+		n.Protocol = 4
+	}
 	ses, err := cqlclient.Connect(ctx, n)
+	if err != nil && n.Protocol == 5 && refusesProtocol.MatchString(err.Error()) {
+		s.oldProtocol.Store(true)
+		return s.connect(ctx, node)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", node, err)
 	}

@@ -3,6 +3,7 @@ package cassandra
 import (
 	"context"
 	_ "embed"
+	"sync/atomic"
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster/docker"
@@ -25,7 +26,8 @@ var logback []byte
 
 func image() docker.Image {
 	official := docker.Image{Ref: "cassandra:5.0", Variable: "CAPSTAN_CASSANDRA_IMAGE", Name: "capstan-cassandra"}
-	return packaged.Maven(official, pom, "5.0.9", "/opt/cassandra/lib",
+	const java = `[ "${VERSION%%.*}" -lt 5 ] && echo 8 || echo 17`
+	return packaged.MavenOnJava(java, official, pom, "5.0.9", "/opt/cassandra/lib",
 		"ENV CASSANDRA_HOME=/opt/cassandra",
 		"RUN groupadd -r cassandra --gid=999 && useradd -r -g cassandra --uid=999 cassandra && install -d -o cassandra -g cassandra -m 1777 /var/lib/cassandra")
 }
@@ -41,7 +43,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	if spec.Topology == external {
 		return join(spec)
 	}
-	if err := releases.Check(spec, "cassandra", "4.1", "the names of its settings have changed since"); err != nil {
+	if err := releases.Check(spec, "cassandra", "3.0", "it keeps its schema in other tables"); err != nil {
 		return nil, err
 	}
 	s := &system{ring: newRing(spec), keyspace: "capstan"}
@@ -79,6 +81,8 @@ type system struct {
 	// schemaWait is how long the driver waits until all nodes have a changed
 	// schema. schemaWait is 0 if Ready can ask each node.
 	schemaWait time.Duration
+	// oldProtocol is true after a node has refused version 5 of the protocol, as those before Cassandra 4 do.
+	oldProtocol atomic.Bool
 }
 
 var _ targets.Tunable = (*system)(nil)

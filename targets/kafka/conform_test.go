@@ -16,3 +16,8 @@ func TestConformProducers(t *testing.T) {
 		t.Run(producer, func(t *testing.T) { targettest.Run(t, kafka.Target{}, "cluster", "producer="+producer) })
 	}
 }
+
+func TestConformOldRelease(t *testing.T) {
+	testneeds.Asked(t, testneeds.Night)
+	targettest.Run(t, kafka.Target{}, "cluster", "version=3.9", "producer=transactional")
+}

@@ -28,7 +28,7 @@ type conn struct {
 	node   string
 	topic  string // also the name of its group
 	id     string // its transactional id
-	wires  map[string]net.Conn
+	wires  map[string]*wire
 	closed bool
 
 	topicID      [16]byte
@@ -48,7 +48,7 @@ var _ interface {
 const ofGroup, ofTransactions = 0, 1
 
 func (s *system) newConn(node, topic string) *conn {
-	return &conn{dial: s.Dial, levels: s.Spec.Levels, node: node, topic: topic, id: rand.Text(), wires: map[string]net.Conn{}}
+	return &conn{dial: s.Dial, levels: s.Spec.Levels, node: node, topic: topic, id: rand.Text(), wires: map[string]*wire{}}
 }
 
 // Open implements targets.System.
@@ -75,34 +75,59 @@ func (c *conn) Close() (err error) {
 // Closed returns true after a connection broke.
 func (c *conn) Closed() bool { return c.closed }
 
-// ask sends one request to a node, and returns the answer.
-func ask[R kmsg.Response](ctx context.Context, c *conn, node string, req kmsg.Request) (R, error) {
+// wire is a connection to a broker.
+type wire struct {
+	net.Conn
+	newest map[int16]int16 // the newest version that the broker takes, by the key of a request
+}
+
+// takes returns true if the broker knows a request in this version.
+func (w *wire) takes(key kmsg.Key, version int16) bool {
+	newest, known := w.newest[key.Int16()]
+	return known && newest >= version
+}
+
+// ask sends one request to a node, and returns the answer. It lowers the version of the request to what the node takes.
+func ask[R kmsg.Response](ctx context.Context, c *conn, node string, req kmsg.Request) (none R, err error) {
+	w, err := c.wireTo(ctx, node)
+	if err != nil {
+		return none, err
+	}
+	req.SetVersion(min(req.GetVersion(), w.newest[req.Key()]))
 	resp := req.ResponseKind().(R)
-	if c.closed {
-		return resp, targets.ErrClosed
-	}
-	if c.wires[node] == nil {
-		if err := c.connect(ctx, node); err != nil {
-			c.leaders, c.coordinators = [log.Keys]string{}, [2]string{}
-			return resp, targets.NotApplied(fmt.Errorf("connect to %s: %w", node, err))
-		}
-	}
-	if err := exchange(ctx, c.wires[node], req, resp); err != nil {
-		return resp, errors.Join(fmt.Errorf("ask %s (%s): %w", node, kmsg.NameForKey(req.Key()), err), c.Close())
+	if err := exchange(ctx, w, req, resp); err != nil {
+		return none, errors.Join(fmt.Errorf("ask %s (%s): %w", node, kmsg.NameForKey(req.Key()), err), c.Close())
 	}
 	return resp, nil
 }
 
-// connect waits for a first answer, because a proxy accepts connections for a dead server.
+func (c *conn) wireTo(ctx context.Context, node string) (*wire, error) {
+	if c.closed {
+		return nil, targets.ErrClosed
+	}
+	if c.wires[node] == nil {
+		if err := c.connect(ctx, node); err != nil {
+			c.leaders, c.coordinators = [log.Keys]string{}, [2]string{}
+			return nil, targets.NotApplied(fmt.Errorf("connect to %s: %w", node, err))
+		}
+	}
+	return c.wires[node], nil
+}
+
+// connect waits for a first answer, also because a proxy accepts connections for a dead server.
 func (c *conn) connect(ctx context.Context, node string) error {
-	w, err := c.dial(ctx, node, port)
+	raw, err := c.dial(ctx, node, port)
 	if err != nil {
 		return err
 	}
-	hello := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{}}
-	if err := exchange(ctx, w, hello, hello.ResponseKind()); err != nil {
-		_ = w.Close() // it may be closed already
+	var versions kmsg.ApiVersionsResponse
+	if err := exchange(ctx, raw, &kmsg.ApiVersionsRequest{}, &versions); err != nil {
+		_ = raw.Close() // it may be closed already
 		return err
+	}
+	w := &wire{Conn: raw, newest: map[int16]int16{}}
+	for _, k := range versions.ApiKeys {
+		w.newest[k.ApiKey] = k.MaxVersion
 	}
 	c.wires[node] = w
 	return nil
@@ -120,7 +145,11 @@ func roundTrip(w net.Conn, req kmsg.Request, resp kmsg.Response) error {
 	if err := binary.Read(w, binary.BigEndian, &size); err != nil {
 		return err
 	}
-	const header, largest = 5, 64 << 20 // the header has the number of the request, and no tags
+	const largest = 64 << 20
+	header := uint32(4) // the number of the request
+	if resp.IsFlexible() {
+		header++ // and no tags
+	}
 	if size < header || size > largest {
 		return fmt.Errorf("the answer has %d bytes", size)
 	}
@@ -199,6 +228,15 @@ func askCoordinator[R kmsg.Response](ctx context.Context, c *conn, kind int8, re
 		return r, err
 	}
 	return r, c.check(code(r))
+}
+
+// coordinatorTakes returns true if a coordinator knows a request in this version.
+func (c *conn) coordinatorTakes(ctx context.Context, kind int8, key kmsg.Key, version int16) (bool, error) {
+	if err := c.findCoordinator(ctx, kind); err != nil {
+		return false, err
+	}
+	w, err := c.wireTo(ctx, c.coordinators[kind])
+	return err == nil && w.takes(key, version), err
 }
 
 // Poll implements log.Store.

@@ -14,7 +14,7 @@ import (
 	"github.com/capstan-dev/capstan/workloads/log"
 )
 
-// member is the client's part in the group, by the protocol of Kafka 4.
+// member is the client's part in the group, by the protocol of Kafka 4 or by the classic one.
 type member struct {
 	id         string
 	epoch      int32 // 0 before it has joined
@@ -34,6 +34,13 @@ func (c *conn) Subscribe(ctx context.Context) error {
 
 // heartbeat tells the coordinator which partitions the member has, and learns which it gets.
 func (c *conn) heartbeat(ctx context.Context) error {
+	modern, err := c.coordinatorTakes(ctx, ofGroup, kmsg.ConsumerGroupHeartbeat, 1)
+	if err != nil {
+		return err
+	}
+	if !modern {
+		return c.classicHeartbeat(ctx)
+	}
 	m := &c.member
 	m.id = cmp.Or(m.id, rand.Text())
 	req := &kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: c.topic, MemberID: m.id, MemberEpoch: m.epoch, RebalanceTimeoutMillis: 3000,

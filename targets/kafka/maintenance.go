@@ -3,6 +3,7 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -30,12 +31,18 @@ func (s *system) tasks() map[string]func(context.Context, string) (string, error
 	}
 }
 
+var errNobodyElected = errors.New("nothing to do: each preferred leader leads already, or is not in sync")
+
 // electPreferred makes the first replica of each partition its leader, if it is in sync.
 func (c *conn) electPreferred(ctx context.Context) (string, error) {
 	r, err := ask[*kmsg.ElectLeadersResponse](ctx, c, c.node, &kmsg.ElectLeadersRequest{Version: 2, TimeoutMillis: adminTimeout})
 	if err != nil {
 		return "", err
 	}
+	return elections(r)
+}
+
+func elections(r *kmsg.ElectLeadersResponse) (proof string, err error) {
 	elected := 0
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
@@ -44,7 +51,10 @@ func (c *conn) electPreferred(ctx context.Context) (string, error) {
 			}
 		}
 	}
-	return fmt.Sprintf("%d partitions have got their preferred leader", elected), kerr.ErrorForCode(r.ErrorCode)
+	if elected == 0 {
+		return "", cmp.Or(kerr.ErrorForCode(r.ErrorCode), errNobodyElected)
+	}
+	return fmt.Sprintf("%d partitions have got their preferred leader", elected), nil
 }
 
 // movePartitions hands each replica to the next broker, and then the leadership. If all brokers
@@ -73,6 +83,9 @@ func (c *conn) movePartitions(ctx context.Context, brokers int32) (string, error
 		return "", fmt.Errorf("wait for the partitions: %w", err)
 	}
 	elected, err := c.electPreferred(ctx)
+	if errors.Is(err, errNobodyElected) { // a broker that loses a partition also hands over its lead
+		elected, err = "no election was needed", nil
+	}
 	return fmt.Sprintf("partition 0 is now on the brokers %v; %s", wanted[0], elected), err
 }
 

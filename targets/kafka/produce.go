@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strconv"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/capstan-dev/capstan/history"
+	"github.com/capstan-dev/capstan/internal/task"
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/workloads/log"
 )
@@ -79,14 +81,12 @@ func (c *conn) SendAll(ctx context.Context, messages []log.Message, commit bool)
 	if err := c.initProducer(ctx); err != nil {
 		return err
 	}
-	for i := range messages {
-		if err := c.produce(ctx, &messages[i]); err != nil {
-			// Nobody will commit this transaction. The next initProducer aborts it.
-			c.producer.known = false
-			return targets.NotApplied(err)
-		}
+	if err := c.produceAll(ctx, messages); err != nil {
+		// Nobody will commit this transaction. The next initProducer aborts it.
+		c.producer.known = false
+		return targets.NotApplied(err)
 	}
-	req := &kmsg.EndTxnRequest{Version: 5, TransactionalID: c.id, ProducerID: c.producer.id, ProducerEpoch: c.producer.epoch, Commit: commit}
+	req := &kmsg.EndTxnRequest{Version: endsEpoch, TransactionalID: c.id, ProducerID: c.producer.id, ProducerEpoch: c.producer.epoch, Commit: commit}
 	r, err := askCoordinator(ctx, c, ofTransactions, req, func(r *kmsg.EndTxnResponse) int16 { return r.ErrorCode })
 	if err != nil {
 		c.producer.known = false
@@ -96,8 +96,44 @@ func (c *conn) SendAll(ctx context.Context, messages []log.Message, commit bool)
 		}
 		return err
 	}
-	c.producer = producer{known: true, id: r.ProducerID, epoch: r.ProducerEpoch}
+	if r.Version >= endsEpoch {
+		c.producer = producer{known: true, id: r.ProducerID, epoch: r.ProducerEpoch}
+	}
 	return nil
+}
+
+// endsEpoch is the version of EndTxn from which each transaction has an epoch of its own, and brokers add its partitions.
+const endsEpoch = 5
+
+func (c *conn) produceAll(ctx context.Context, messages []log.Message) error {
+	byBrokers, err := c.coordinatorTakes(ctx, ofTransactions, kmsg.EndTxn, endsEpoch)
+	if err == nil && !byBrokers {
+		err = c.addPartitions(ctx, messages)
+	}
+	for i := 0; i < len(messages) && err == nil; i++ {
+		err = c.produce(ctx, &messages[i])
+	}
+	return err
+}
+
+// addPartitions waits until the coordinator has finished the previous transaction.
+func (c *conn) addPartitions(ctx context.Context, messages []log.Message) error {
+	t := kmsg.AddPartitionsToTxnRequestTopic{Topic: c.topic}
+	for _, m := range messages {
+		if !slices.Contains(t.Partitions, int32(m.Key)) {
+			t.Partitions = append(t.Partitions, int32(m.Key))
+		}
+	}
+	req := &kmsg.AddPartitionsToTxnRequest{Version: 3, TransactionalID: c.id, ProducerID: c.producer.id, ProducerEpoch: c.producer.epoch,
+		Topics: []kmsg.AddPartitionsToTxnRequestTopic{t}}
+	for {
+		_, err := askCoordinator(ctx, c, ofTransactions, req, func(r *kmsg.AddPartitionsToTxnResponse) int16 {
+			return r.Topics[0].Partitions[0].ErrorCode // if one fails, all have an error
+		})
+		if !errors.Is(err, kerr.ConcurrentTransactions) || task.Sleep(ctx, retryAfter) != nil {
+			return err
+		}
+	}
 }
 
 // produce sends a message, and sets its offset. Unless the producer is plain, it sends

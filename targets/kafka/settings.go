@@ -35,7 +35,7 @@ func scheme(spec targets.Spec) settings.Scheme {
 			"replica.lag.time.max.ms=4000", "replica.socket.timeout.ms=4000", "replica.fetch.backoff.ms=200",
 			"transaction.abort.timed.out.transaction.cleanup.interval.ms=500",
 			"group.consumer.min.heartbeat.interval.ms=500", "group.consumer.heartbeat.interval.ms=500",
-			"group.consumer.min.session.timeout.ms=3000", "group.consumer.session.timeout.ms=3000",
+			"group.consumer.min.session.timeout.ms=3000", "group.consumer.session.timeout.ms=3000", "group.initial.rebalance.delay.ms=0",
 		),
 		Owned: []settings.Owned{
 			{Why: settings.Addresses, Names: "node.id broker.id* broker.rack *listeners *listener.name* listener.* controller.quorum.voters " +

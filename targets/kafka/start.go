@@ -60,7 +60,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	if _, err := targets.FindTopology(t, spec); err != nil {
 		return nil, err
 	}
-	if err := releases.Check(spec, "kafka", "4.0", "its protocols for groups and transactions are older"); err != nil {
+	if err := releases.Check(spec, "kafka", "3.3", "it needs ZooKeeper, or calls its own controllers a preview"); err != nil {
 		return nil, err
 	}
 	s := &system{}
@@ -174,7 +174,11 @@ func (c *conn) createTopic(ctx context.Context, topic string) error {
 		if c.levels[name] == targets.Unchanged {
 			continue
 		}
-		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: new(c.levels[name])})
+		value := c.levels[name]
+		if name == levelInSync { // old brokers would wait for more replicas than there are
+			value = strconv.Itoa(inSync(targets.Spec{Levels: c.levels}))
+		}
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
 	r, err := ask[*kmsg.CreateTopicsResponse](ctx, c, c.node, &kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{t}, TimeoutMillis: 1500})
 	if err != nil || r.Topics[0].ErrorCode == kerr.TopicAlreadyExists.Code {

@@ -4,9 +4,10 @@
 file:
   about: One line for `capstan list`.
   image, build: capstan starts containers of this image, or of the Dockerfile in this folder.
-  conda, debian, go: >-
+  conda, debian, go, maven: >-
     What to build from if the `image` cannot be had: a package of conda-forge like `mongodb=8.0` (needs `micromamba`),
-    packages of Debian 12, or a main package of Go like `example.org/kv@v1.2.0`.
+    packages of Debian 12, a main package of Go like `example.org/kv@v1.2.0`, or jars for `./lib` like `org.example:kv:1.2.0`.
+    Beside `debian`, another one serves `--version`.
   compose, services: The nodes are these services of a Compose file, or of a list of files.
   pods: The nodes are the [pods](kubernetes.md) with these labels.
   endpoints: The nodes run already, at these URLs. The only fault is `clients`.

@@ -54,7 +54,7 @@ func TestMistakesInTopologiesRolesAndProtocols(t *testing.T) {
 		"endpoints: redis://a\nids: {next: INCR a}\nleader: ROLE -> 0=master": "leader: the answer of Redis has no fields",
 		good + "roles: {watcher: {port: 1, image: a, build: b}}":              "roles.watcher: want either the field build",
 		good + "leader: client":                                               "the field client is missing",
-		good + "conda: a=1\ndebian: bb":                                       "want only one of conda, debian and go",
+		good + "conda: a=1\nmaven: a:b:1":                                     "want only one of conda, go and maven",
 		good + "go: github.com/a/b":                                           "want a main package of Go with its version",
 		good + "debian: 'a; rm b'":                                            "want packages of Debian 12",
 		good + "promises: [{condition: At first, nothing is lost}]":           "a comma ends a text",

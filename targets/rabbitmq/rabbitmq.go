@@ -89,12 +89,12 @@ cluster_formation.peer_discovery_backend = classic_config
 
 type system struct {
 	*deploy.Deployment
-	created bool // true after the queues were created
+	queues map[string]amqp.Table // the arguments of the queues and streams, after they were created
 }
 
 func recovery(spec targets.Spec) targets.Recovery {
 	r := failover.Timeout{Setting: "net_ticktime", Unit: "s", Usual: 8 * time.Second}.Recovery(spec)
-	if release := spec.Versions["rabbitmq"] + "."; strings.HasPrefix(release, "4.0.") || strings.HasPrefix(release, "4.1.") {
+	if releases.Before(spec.Versions["rabbitmq"], "4.2") {
 		r.OperatorAfter = []targets.Extent{{Faults: faultkinds.Disturbing()}}
 		r.Operator = `With Mnesia, a split stays after the network is back (RabbitMQ documentation, "Clustering and Network Partitions").`
 	}
@@ -106,7 +106,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	if _, err := targets.FindTopology(t, spec); err != nil {
 		return nil, err
 	}
-	if err := releases.Check(spec, "rabbitmq", "4.0", "its queues have other settings"); err != nil {
+	if err := releases.Check(spec, "rabbitmq", "3.8", "it has no quorum queues"); err != nil {
 		return nil, err
 	}
 	s := &system{}
@@ -154,11 +154,6 @@ func nodes(n int, image string) []docker.NodeSpec {
 func queueName(key int) string  { return "queue-" + strconv.Itoa(key) }
 func streamName(key int) string { return "log-" + strconv.Itoa(key) }
 
-// rebalance spreads the leaders of the queues over the nodes. The server does so after its answer.
-func (s *system) rebalance(ctx context.Context, node string) (string, error) {
-	return "the server has begun to spread the leaders", s.ask(ctx, node, http.MethodPost, "rebalance/queues", nil)
-}
-
 func (s *system) get(ctx context.Context, node, path string, answer any) error {
 	return s.ask(ctx, node, http.MethodGet, path, answer)
 }
@@ -198,7 +193,7 @@ func (s *system) leads(ctx context.Context, node string) bool {
 // Ready implements targets.System. It waits until each node sees all nodes, and all
 // replicas of all queues and streams.
 func (s *system) Ready(ctx context.Context) error {
-	return s.Await(ctx, func(ctx context.Context) error {
+	err := s.Await(ctx, func(ctx context.Context) error {
 		for _, node := range s.Members() {
 			if err := s.checkNode(ctx, node); err != nil {
 				return deploy.NotReady(node, err)
@@ -206,6 +201,10 @@ func (s *system) Ready(ctx context.Context) error {
 		}
 		return nil
 	})
+	if err == nil && s.Spec.Workload == "log" && s.queues[streamName(0)] == nil {
+		return &targets.LacksError{Field: "workload", Values: []string{"log"}, Why: "this release of RabbitMQ has no streams"}
+	}
+	return err
 }
 
 func (s *system) checkNode(ctx context.Context, node string) error {
@@ -226,11 +225,10 @@ func (s *system) checkNode(ctx context.Context, node string) error {
 	if len(members) != len(s.Members()) {
 		return fmt.Errorf("it sees %d running nodes, want %d", len(members), len(s.Members()))
 	}
-	if !s.created {
-		if err := c.call(ctx, func() error { return s.createQueues(c.ch) }); err != nil {
+	if s.queues == nil {
+		if err := s.createQueues(ctx, node, c); err != nil {
 			return fmt.Errorf("create queues: %w", err)
 		}
-		s.created = true
 	}
 	var queues []struct {
 		Name   string
@@ -239,8 +237,8 @@ func (s *system) checkNode(ctx context.Context, node string) error {
 	if err := s.get(ctx, node, "queues", &queues); err != nil {
 		return err
 	}
-	if len(queues) != queue.Keys+log.Keys {
-		return fmt.Errorf("it knows %d queues and streams, want %d", len(queues), queue.Keys+log.Keys)
+	if len(queues) != len(s.queues) {
+		return fmt.Errorf("it knows %d queues and streams, want %d", len(queues), len(s.queues))
 	}
 	for _, q := range queues {
 		if len(q.Online) != len(members) {
@@ -250,19 +248,42 @@ func (s *system) checkNode(ctx context.Context, node string) error {
 	return nil
 }
 
-func (s *system) createQueues(ch *amqp.Channel) error {
-	all := map[string]amqp.Table{}
-	for key := range queue.Keys {
-		// By default, a queue drops an element after 20 deliveries.
-		all[queueName(key)] = amqp.Table{"x-queue-type": "quorum", "x-quorum-initial-group-size": s.Spec.Nodes, "x-delivery-limit": -1}
+func (s *system) createQueues(ctx context.Context, node string, c *conn) error {
+	var features []feature
+	if err := s.get(ctx, node, "feature-flags", &features); err != nil {
+		return err
 	}
-	for key := range log.Keys {
-		all[streamName(key)] = amqp.Table{"x-queue-type": "stream", "x-initial-cluster-size": s.Spec.Nodes}
-	}
+	all := queuesFor(features, s.Spec.Nodes)
 	for name, arguments := range all {
-		if _, err := ch.QueueDeclare(name, true, false, false, false, arguments); err != nil {
+		err := c.call(ctx, func() error {
+			_, err := c.ch.QueueDeclare(name, true, false, false, false, arguments)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 	}
+	s.queues = all
 	return nil
+}
+
+// feature is one of the feature flags that a release knows.
+type feature struct{ Name string }
+
+// queuesFor returns the arguments of the queues and streams that a server can have.
+func queuesFor(features []feature, nodes int) map[string]amqp.Table {
+	all := map[string]amqp.Table{}
+	for key := range queue.Keys {
+		all[queueName(key)] = amqp.Table{"x-queue-type": "quorum", "x-quorum-initial-group-size": nodes}
+		// With this feature, a queue drops an element after 20 deliveries. Without it, -1 would drop it after the first.
+		if slices.Contains(features, feature{"rabbitmq_4.0.0"}) {
+			all[queueName(key)]["x-delivery-limit"] = -1
+		}
+	}
+	if slices.Contains(features, feature{"stream_queue"}) {
+		for key := range log.Keys {
+			all[streamName(key)] = amqp.Table{"x-queue-type": "stream", "x-initial-cluster-size": nodes}
+		}
+	}
+	return all
 }

@@ -19,3 +19,10 @@ func TestConform(t *testing.T) {
 		t.Run(topology, func(t *testing.T) { targettest.Run(t, redis.Target{}, topology, levels...) })
 	}
 }
+
+func TestConformOldRelease(t *testing.T) {
+	testneeds.Asked(t, testneeds.Night)
+	for _, topology := range []string{"sentinel", "cluster"} {
+		t.Run(topology, func(t *testing.T) { targettest.Run(t, redis.Target{}, topology, "version=6.2", "fencing=token") })
+	}
+}

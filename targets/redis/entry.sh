@@ -21,6 +21,10 @@ if [ ! -s "$conf" ]; then
 		until [ "$(count_replicas)" = "$REPLICAS" ]; do sleep 0.1; done
 	fi
 	printf '%s\n' "$CONF" | cat - /capstan-settings >"$conf.new"
+	# Some settings had other names before Redis 7.
+	if ! grep -q list-max-listpack-size "$(command -v redis-server)"; then
+		sed -i -E 's/^(hash|list|zset)-max-listpack/\1-max-ziplist/; s/^busy-reply-threshold/lua-time-limit/' "$conf.new"
+	fi
 	mv "$conf.new" "$conf"
 	if [ -n "${DURABLE:-}" ]; then sync /data; fi
 fi

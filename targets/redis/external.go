@@ -78,9 +78,8 @@ func (s *session) allowReplicaReads(ctx context.Context) error {
 	return err
 }
 
-// minVersion is the first version that understands the first line of a script,
-// see the type script.
-const minVersion = 7
+// minVersion is the first version that has users, which an endpoint may name.
+const minVersion = 6
 
 // checkEndpoint returns whether a server accepts writes, or an error if capstan
 // cannot use the server.

@@ -71,7 +71,11 @@ func (s *system) assignSlots(ctx context.Context, i int, node string) error {
 	}
 	commands := []command{{"CLUSTER", "SET-CONFIG-EPOCH", i + 1}}
 	if i < shards {
-		commands = append(commands, command{"CLUSTER", "ADDSLOTSRANGE", i * slots / shards, (i+1)*slots/shards - 1})
+		add := command{"CLUSTER", "ADDSLOTS"} // Redis 6 has no ADDSLOTSRANGE
+		for slot := i * slots / shards; slot < (i+1)*slots/shards; slot++ {
+			add = append(add, slot)
+		}
+		commands = append(commands, add)
 	}
 	if i > 0 {
 		commands = append(commands, command{"CLUSTER", "MEET", s.Containers.IP(s.Cluster().Nodes[0]).String(), serverPort})

@@ -1,9 +1,12 @@
 package redis
 
-// script is a Lua script that the server runs atomically. The first line of a
-// script makes the server do all checks for writes before it runs the script.
-// Without this line, a replica would run the script until the first write.
+// script is a Lua script that the server runs atomically.
 type script string
+
+// writing begins each script with a write that changes nothing, so that a server that takes no writes refuses the
+// script. A replica would otherwise run it until its first write. Redis 6 puts a prefix before the code of the error.
+const writing = `local no = redis.pcall('DEL', KEYS[1] .. '-')
+if no ~= 0 then return {err = no.err:match('^@user_script.-%-(%u+ .*)') or no.err} end`
 
 // withKeys returns a function that builds the command to run the script with
 // these keys. The arguments of the function become the arguments of the script.
@@ -18,21 +21,21 @@ func (s script) withKeys(keys ...string) func(args ...any) command {
 const (
 	// The script `swap` changes a value from old to new, or returns the current
 	// value.
-	swap script = `#!lua
+	swap script = writing + `
 local v = redis.call('GET', KEYS[1])
 if v ~= ARGV[1] then return {0, v} end
 redis.call('SET', KEYS[1], ARGV[2])
 return 1`
 
 	// openAccounts creates a list of balances, unless it exists.
-	openAccounts script = `#!lua
+	openAccounts script = writing + `
 if redis.call('EXISTS', KEYS[1]) == 1 then return 0 end
 local all = {}
 for i = 1, tonumber(ARGV[1]) do all[i] = ARGV[2] end
 return redis.call('RPUSH', KEYS[1], unpack(all))`
 
 	// The script `transfer` returns 0 if the balance is too low.
-	transfer script = `#!lua
+	transfer script = writing + `
 local from = tonumber(redis.call('LINDEX', KEYS[1], ARGV[1])) - ARGV[3]
 local to = tonumber(redis.call('LINDEX', KEYS[1], ARGV[2])) + ARGV[3]
 if from < 0 or ARGV[1] == ARGV[2] then return 0 end
@@ -42,13 +45,13 @@ return 1`
 
 	// The script `acquire` does the same as SET NX PX, and also returns a new
 	// fencing token.
-	acquire script = `#!lua
+	acquire script = writing + `
 if not redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then return false end
 return redis.call('INCR', KEYS[2])`
 
 	// The script `release` deletes a lock if the given owner still has the
 	// lock.
-	release script = `#!lua
+	release script = writing + `
 if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
 return redis.call('DEL', KEYS[1])`
 
@@ -57,7 +60,7 @@ return redis.call('DEL', KEYS[1])`
 	// script returns nil. If not, the script records the new token, and returns
 	// the data, or '' if there is no data. With a second argument, the script
 	// first replaces the data by this argument.
-	present script = `#!lua
+	present script = writing + `
 local seen = redis.call('GET', KEYS[2])
 if seen and tonumber(seen) > tonumber(ARGV[1]) then return false end
 redis.call('SET', KEYS[2], ARGV[1])

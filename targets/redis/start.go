@@ -37,21 +37,20 @@ var imageFiles embed.FS
 //go:embed entry.sh
 var entry []byte
 
-// image returns the image for a release, or the default for "". Debian has only one, so the others come from conda-forge.
-func image(version string) docker.Image {
+// image has the one release of Debian. The others come from conda-forge.
+func image() docker.Image {
 	files, err := fs.Sub(imageFiles, "image")
 	if err != nil {
 		panic("redis: embedded image files: " + err.Error())
 	}
 	official := docker.Image{Ref: "redis:7", Variable: "CAPSTAN_REDIS_IMAGE", Name: "capstan-redis", Files: files}
-	if version == "" {
-		return official
-	}
-	return packaged.Conda(official, "redis-server", version, "RUN useradd --system redis && install -d -o redis -g redis /data")
+	others := packaged.Conda(official, "redis-server", "7", "RUN useradd --system redis && install -d -o redis -g redis /data")
+	official.Releases = &others
+	return official
 }
 
 // Images implements targets.Images.
-func (Target) Images() []docker.Image { return []docker.Image{image("")} }
+func (Target) Images() []docker.Image { return []docker.Image{image()} }
 
 // Start implements targets.Target.
 func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, error) {
@@ -61,13 +60,13 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	if spec.Topology == external {
 		return join(spec)
 	}
-	if err := releases.Check(spec, "redis", strconv.Itoa(minVersion), "it does not understand capstan's scripts"); err != nil {
+	if err := releases.Check(spec, "redis", "6.2", "its servers and sentinels cannot find each other by name"); err != nil {
 		return nil, err
 	}
 	s := &system{}
 	roles, serving := nodeLayout(spec)
 	d, err := deploy.Start(ctx, spec, deploy.Config{
-		Target: t.Name(), Portable: true, Images: map[string]docker.Image{"redis": image(spec.Version)},
+		Target: t.Name(), Portable: true, Images: map[string]docker.Image{"redis": image()},
 		Nodes: func(images map[string]docker.ImageFacts) []docker.NodeSpec { return nodes(spec, images["redis"]) },
 		Roles: roles, Serving: serving,
 		Memory: memory, CPUs: cpus, Now: s.nodeTime, Settings: s.configuration(spec),
@@ -209,10 +208,11 @@ func serverConf(spec targets.Spec, name string) []string {
 }
 
 // sentinelConf does the same for a sentinel. It has names instead of addresses, because
-// the addresses are not known before the network exists.
+// the addresses are not known before the network exists. It listens everywhere
+// by default; with `everywhere`, Redis 6 would connect from the loopback address.
 func sentinelConf(name string) []string {
 	return []string{
-		fmt.Sprintf("port %d", sentinelPort), everywhere, "protected-mode no", "dir /data",
+		fmt.Sprintf("port %d", sentinelPort), "protected-mode no", "dir /data",
 		"sentinel resolve-hostnames yes", "sentinel announce-hostnames yes", "sentinel announce-ip " + name,
 	}
 }

@@ -31,14 +31,17 @@ ENV PATH=/opt/conda/bin:$PATH LANG=C.UTF-8
 // Dockerfile. The build runs the program micromamba of this machine. Without this
 // program, Conda returns the official image unchanged.
 func Conda(image cluster.Image, name, version string, more ...string) cluster.Image {
-	program, err := exec.LookPath("micromamba")
-	if err != nil || runtime.GOOS != "linux" {
-		return image
+	files, ok := addMicromamba(dockerfile(fmt.Sprintf(conda, name) + strings.Join(more, "\n")))
+	if ok {
+		image.Name, image.Version, image.Roots, image.Files = "capstan-conda-"+name, version, true, files
 	}
-	files := dockerfile(fmt.Sprintf(conda, name) + strings.Join(more, "\n"))
-	files["micromamba"] = &fstest.MapFile{}
-	image.Name, image.Version, image.Roots, image.Files = "capstan-conda-"+name, version, true, withMicromamba{files, program}
 	return image
+}
+
+func addMicromamba(files fstest.MapFS) (all withMicromamba, ok bool) {
+	program, err := exec.LookPath("micromamba")
+	files["micromamba"] = &fstest.MapFile{}
+	return withMicromamba{files, program}, err == nil && runtime.GOOS == "linux"
 }
 
 // withMicromamba reads the large program only when a build needs it.
@@ -106,31 +109,6 @@ func Go(image cluster.Image, main, version string) cluster.Image {
 // /usr/local/bin. The lines in `more` end the Dockerfile.
 func WithGo(image cluster.Image, version, command string, more ...string) cluster.Image {
 	image.Version, image.Roots, image.Files = version, true, dockerfile(fmt.Sprintf(goModule, command)+strings.Join(more, "\n"))
-	return image
-}
-
-// The network of the machine that builds the image may have root certificates of its own.
-const maven = `FROM debian:bookworm-slim AS jars
-RUN mkdir -p /usr/share/man/man1 \
- && apt-get update \
- && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends maven ca-certificates
-COPY roots.pem /usr/local/share/ca-certificates/all.pem
-RUN cd /usr/local/share/ca-certificates \
- && awk '/BEGIN CERT/ { n++ } n { print > ("root-" n ".crt") }' all.pem \
- && update-ca-certificates
-COPY pom.xml /src/
-ARG VERSION
-RUN mvn -B -q -f /src/pom.xml -Drelease=$VERSION dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=/jars \
- && rm -f /jars/*-osx-* /jars/*-macos-* /jars/*-windows-* /jars/*.dll /jars/*.dylib
-
-`
-
-// Maven installs Java, and copies the dependencies of a pom.xml into a folder. The version
-// is the property "release" of the pom.xml. The lines in `more` end the Dockerfile.
-func Maven(image cluster.Image, pom []byte, version, folder string, more ...string) cluster.Image {
-	files := dockerfile(maven + fmt.Sprintf(debian, "openjdk-17-jre-headless") + "COPY --from=jars /jars " + folder + "\n" + strings.Join(more, "\n"))
-	files["pom.xml"] = &fstest.MapFile{Data: pom}
-	image.Version, image.Roots, image.Files = version, true, files
 	return image
 }
 

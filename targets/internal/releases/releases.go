@@ -26,21 +26,26 @@ func Check(spec targets.Spec, image, least, why string) error {
 	if name, tag, _ := strings.Cut(path.Base(chosen), ":"); name == image && version == "" {
 		version = tag
 	}
-	version = strings.TrimPrefix(leading.FindString(version), "v")
-	if version == "" {
-		return nil
-	}
-	want := strings.Split(least, ".")
-	for i, text := range strings.Split(version, ".") {
-		if i == len(want) {
-			return nil
-		}
-		got, _ := strconv.Atoi(text)
-		if n, _ := strconv.Atoi(want[i]); got > n {
-			return nil
-		} else if got < n {
-			return fmt.Errorf("release %s of %s is too old: %s; want %s or newer", version, image, why, least)
-		}
+	if Before(version, least) {
+		return fmt.Errorf("release %s of %s is too old: %s; want %s or newer", numbers(version), image, why, least)
 	}
 	return nil
+}
+
+func numbers(version string) string { return strings.TrimPrefix(leading.FindString(version), "v") }
+
+// Before returns true if a release or a tag is known to be older than `least`.
+func Before(version, least string) bool {
+	if numbers(version) == "" {
+		return false
+	}
+	got, want := strings.Split(numbers(version), "."), strings.Split(least, ".")
+	for i := range min(len(got), len(want)) {
+		a, _ := strconv.Atoi(got[i])
+		b, _ := strconv.Atoi(want[i])
+		if a != b {
+			return a < b
+		}
+	}
+	return false
 }

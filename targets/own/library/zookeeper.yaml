@@ -1,12 +1,14 @@
 about: an ensemble of three ZooKeeper servers
 image: zookeeper:3.8
 debian: [libzookeeper-java, libnetty-java, openjdk-17-jre-headless]
+maven: [org.apache.zookeeper:zookeeper:3.8.4, io.dropwizard.metrics:metrics-core:4.1.12.1, org.xerial.snappy:snappy-java:1.1.10.5, commons-cli:commons-cli:1.5.0,
+  org.slf4j:slf4j-api:1.7.36, org.slf4j:slf4j-simple:1.7.36]
 entrypoint: [sh, -c]
 command:
   - |
     printf '%s\n' dataDir=/data clientPort=2181 admin.enableServer=false 4lw.commands.whitelist=srvr,conf server.1=n1:2888:3888 server.2=n2:2888:3888 server.3=n3:2888:3888 | cat /capstan.cfg - >/tmp/zoo.cfg
     echo $((${index} + 1)) >/data/myid
-    exec java -Xmx200m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "lib/*:$(ls /usr/share/java/*.jar | grep -E 'zookeeper|netty-|metrics-core|snappy|slf4j-(api|simple)' | tr '\n' :)" org.apache.zookeeper.server.quorum.QuorumPeerMain /tmp/zoo.cfg
+    exec java -Xmx200m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$(ls lib/slf4j-simple* /usr/share/java/*.jar 2>/dev/null | grep -E 'zookeeper|netty-|metrics-core|snappy|slf4j-(api|simple)' | tr '\n' :)lib/*" org.apache.zookeeper.server.quorum.QuorumPeerMain /tmp/zoo.cfg
 data: /data
 nodes: 3
 port: 2181
@@ -43,5 +45,13 @@ set:
 variants:
   read=sync: {register: {read: ['sync /', 'get /{key} -> data']}, set: {read: ['sync /', 'ls /set{run} -> children']}}
 maintenance:
-  purge: {command: [sh, -c, 'java -Xmx64m -XX:TieredStopAtLevel=1 -cp "lib/*:$(ls /usr/share/java/*.jar | grep -E ''zookeeper|metrics-core|snappy|slf4j-(api|simple)'' | tr ''\n'' :)" org.apache.zookeeper.server.PurgeTxnLog /data -n 3']}
+  purge:
+    command:
+      - sh
+      - -c
+      - |
+        before=$(ls /data/version-2)
+        java -Xmx64m -XX:TieredStopAtLevel=1 -cp "lib/*:$(ls /usr/share/java/*.jar 2>/dev/null | grep -E 'zookeeper|metrics-core|snappy|slf4j-(api|simple)' | tr '\n' :)" org.apache.zookeeper.server.PurgeTxnLog /data -n 3 >/tmp/purge.log 2>&1 || { tail -3 /tmp/purge.log; exit 1; }
+        gone=$(echo "$before" | grep -cvxF "$(ls /data/version-2)") || { echo 'nothing to do: the server has at most three snapshots'; exit 1; }
+        echo "old snapshots and logs removed: $gone"
 thresholds: {snapCount: [20, 200], commitLogCount: 10, preAllocSize: 64}
