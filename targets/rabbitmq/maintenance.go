@@ -43,11 +43,11 @@ func (s *system) rebalance(ctx context.Context, node string) (proof string, err 
 
 // leaders returns the leader of each queue and stream, as a node knows them.
 func (s *system) leaders(ctx context.Context, node string) (map[string]string, error) {
-	var queues []struct{ Name, Node string }
+	var queues []queueState
 	err := s.get(ctx, node, "queues", &queues)
 	all := map[string]string{}
 	for _, q := range queues {
-		all[q.Name] = q.Node
+		all[q.Name] = q.leader()
 	}
 	return all, err
 }

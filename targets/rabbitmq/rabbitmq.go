@@ -3,6 +3,7 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -179,6 +180,14 @@ func (s *system) ask(ctx context.Context, node, method, path string, answer any)
 	return json.NewDecoder(resp.Body).Decode(answer)
 }
 
+// queueState is what the HTTP API tells about a queue or a stream. Old releases leave out Node.
+type queueState struct {
+	Name, Node, Leader string
+	Online             []string
+}
+
+func (q queueState) leader() string { return cmp.Or(q.Node, q.Leader) }
+
 // leads returns true if a node believes that it leads the first queue or stream of
 // the run's workload.
 func (s *system) leads(ctx context.Context, node string) bool {
@@ -186,8 +195,8 @@ func (s *system) leads(ctx context.Context, node string) bool {
 	if s.Spec.Workload == "queue" {
 		name = queueName(0)
 	}
-	var q struct{ Node string }
-	return s.get(ctx, node, "queues/%2F/"+name, &q) == nil && q.Node == "rabbit@"+node
+	var q queueState
+	return s.get(ctx, node, "queues/%2F/"+name, &q) == nil && q.leader() == "rabbit@"+node
 }
 
 // Ready implements targets.System. It waits until each node sees all nodes, and all
@@ -230,10 +239,7 @@ func (s *system) checkNode(ctx context.Context, node string) error {
 			return fmt.Errorf("create queues: %w", err)
 		}
 	}
-	var queues []struct {
-		Name   string
-		Online []string
-	}
+	var queues []queueState
 	if err := s.get(ctx, node, "queues", &queues); err != nil {
 		return err
 	}
