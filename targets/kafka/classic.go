@@ -25,6 +25,9 @@ func (c *conn) classicHeartbeat(ctx context.Context) (err error) {
 	if m.epoch < 0 {
 		req := &kmsg.LeaveGroupRequest{Version: 2, Group: c.topic, MemberID: m.id}
 		_, err = askCoordinator(ctx, c, ofGroup, req, func(r *kmsg.LeaveGroupResponse) int16 { return r.ErrorCode })
+		if isOutdated(err) { // the group has gone on without it
+			return nil
+		}
 		return err
 	}
 	if m.epoch > 0 {
