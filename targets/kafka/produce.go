@@ -86,7 +86,8 @@ func (c *conn) SendAll(ctx context.Context, messages []log.Message, commit bool)
 		c.producer.known = false
 		return targets.NotApplied(err)
 	}
-	req := &kmsg.EndTxnRequest{Version: endsEpoch, TransactionalID: c.id, ProducerID: c.producer.id, ProducerEpoch: c.producer.epoch, Commit: commit}
+	req := &kmsg.EndTxnRequest{Version: endsEpoch, TransactionalID: c.id, Commit: commit,
+		ProducerID: c.producer.id, ProducerEpoch: c.producer.epoch}
 	r, err := askCoordinator(ctx, c, ofTransactions, req, func(r *kmsg.EndTxnResponse) int16 { return r.ErrorCode })
 	if err != nil {
 		c.producer.known = false
