@@ -17,7 +17,8 @@ func TestEachCallHasItsOwnTimeLimit(t *testing.T) {
 		time.Sleep(900 * time.Millisecond)
 		stop()
 		cancel()
-		if <-first.Done(); !errors.Is(first.Err(), context.Canceled) {
+		<-first.Done()
+		if !errors.Is(first.Err(), context.Canceled) {
 			t.Errorf("after its call: got %v, want a cancelled context", first.Err())
 		}
 		for range 2 { // the timer must also work after it has fired
@@ -42,7 +43,8 @@ func TestCallsEndWithTheirParent(t *testing.T) {
 		time.AfterFunc(time.Second, end)
 		for _, call := range []string{"in flight", "later"} {
 			ctx, cancel := limits.next()
-			if <-ctx.Done(); !errors.Is(ctx.Err(), context.Canceled) {
+			<-ctx.Done()
+			if !errors.Is(ctx.Err(), context.Canceled) {
 				t.Errorf("call %s: got %v, want it cancelled", call, ctx.Err())
 			}
 			cancel()
