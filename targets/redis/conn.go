@@ -73,7 +73,7 @@ func (s *system) Open(ctx context.Context, node string, _ int) (io.Closer, error
 }
 
 // isLonePrimary returns true if the server is a primary without replicas. If it refuses to
-// tell, as it does while it loads its data, each read will ask again.
+// tell, each read will ask again.
 func (s *session) isLonePrimary(ctx context.Context) (bool, error) {
 	replies, err := s.executeAll(ctx, command{"ROLE"})
 	if err != nil {

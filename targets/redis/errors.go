@@ -35,6 +35,7 @@ func isRefusal(err error) bool {
 		"MOVED", "ASK", "TRYAGAIN", "CROSSSLOT", "CLUSTERDOWN", // the slot belongs to another node, or to none
 		"LOADING", "MASTERDOWN", "BUSY", "MISCONF", "OOM", // the server cannot execute commands at the moment
 		"EXECABORT", // the server refused one of the transaction's commands
+		"NOSCRIPT",  // somebody has removed the stored scripts
 		"WRONGTYPE", "NOAUTH", "WRONGPASS", "NOPERM", "NOPROTO":
 		return true
 	}

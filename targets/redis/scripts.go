@@ -11,11 +11,13 @@ if no ~= 0 then return {err = no.err:match('^@user_script.-%-(%u+ .*)') or no.er
 // withKeys returns a function that builds the command to run the script with
 // these keys. The arguments of the function become the arguments of the script.
 func (s script) withKeys(keys ...string) func(args ...any) command {
-	c := command{"EVAL", string(s), len(keys)}
-	for _, k := range keys {
-		c = append(c, k)
+	return func(args ...any) command {
+		c := append(make(command, 0, 3+len(keys)+len(args)), "EVAL", string(s), len(keys))
+		for _, k := range keys {
+			c = append(c, k)
+		}
+		return append(c, args...)
 	}
-	return func(args ...any) command { return append(c, args...) }
 }
 
 const (

@@ -2,9 +2,9 @@ package redis
 
 import (
 	"context"
+	"crypto/sha1"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -23,12 +23,23 @@ type session struct {
 	// If the field `run` is not empty, it is part of all keys, right after the
 	// tag.
 	run string
+	// digests names the scripts that the server has run in this session, and so has stored.
+	digests map[string]string
+	args    []any // a buffer for send
 }
 
 // command is one command and its arguments.
 type command []any
 
 func (c command) name() string { return c[0].(string) }
+
+// script returns the text of the script that the command runs, or "".
+func (c command) script() string {
+	if c.name() != "EVAL" {
+		return ""
+	}
+	return c[1].(string)
+}
 
 // reply is a server's answer to one command: a value or an error.
 type reply struct {
@@ -45,7 +56,7 @@ func (s *system) connect(ctx context.Context, node string) (*session, error) {
 		return nil, fmt.Errorf("connect to %s: %w", node, err)
 	}
 	wire := singleconn.NewWire(conn)
-	ses := &session{redis.NewConn(wire, 0, 0), wire, s.run}
+	ses := &session{conn: redis.NewConn(wire, 0, 0), wire: wire, run: s.run, digests: map[string]string{}}
 	// Send a request, because the container engine accepts connections to a
 	// published port even if the server is dead.
 	if err := s.logIn(ctx, ses, node); err != nil {
@@ -77,7 +88,7 @@ func (s *session) executeAll(ctx context.Context, commands ...command) (replies 
 
 func (s *session) exchange(commands []command) ([]reply, error) {
 	for _, c := range commands {
-		if err := s.conn.Send(c.name(), s.ownKeys(c[1:])...); err != nil {
+		if err := s.send(c); err != nil {
 			return nil, fmt.Errorf("%s: %w", c.name(), err)
 		}
 	}
@@ -93,23 +104,42 @@ func (s *session) exchange(commands []command) ([]reply, error) {
 			}
 			err = classifyError(fmt.Errorf("%s: %w", c.name(), err))
 		}
+		if text := c.script(); text != "" {
+			s.noteScript(text, err)
+		}
 		replies[i] = reply{v, err}
 	}
 	return replies, nil
 }
 
-// ownKeys puts the name of the run into all keys.
-func (s *session) ownKeys(args []any) []any {
-	if s.run == "" {
-		return args
+// send names a script by its digest if it can, which the server would else compute for each call.
+func (s *session) send(c command) error {
+	name := c.name()
+	s.args = s.args[:0]
+	for _, arg := range c[1:] {
+		s.args = append(s.args, s.ownKey(arg))
 	}
-	own := slices.Clone(args)
-	for i, a := range own {
-		if key, ok := a.(string); ok && strings.HasPrefix(key, tag) {
-			own[i] = tag + s.run + key[len(tag):]
-		}
+	if digest := s.digests[c.script()]; digest != "" {
+		name, s.args[0] = "EVALSHA", digest
 	}
-	return own
+	return s.conn.Send(name, s.args...)
+}
+
+// noteScript takes the outcome of a script. After an error, the server may not have it.
+func (s *session) noteScript(text string, err error) {
+	if err != nil {
+		delete(s.digests, text)
+	} else if s.digests[text] == "" {
+		s.digests[text] = fmt.Sprintf("%x", sha1.Sum([]byte(text)))
+	}
+}
+
+// ownKey puts the name of the run into an argument that is a key.
+func (s *session) ownKey(arg any) any {
+	if key, ok := arg.(string); ok && s.run != "" && strings.HasPrefix(key, tag) {
+		return tag + s.run + key[len(tag):]
+	}
+	return arg
 }
 
 // execute sends one command and returns its reply.

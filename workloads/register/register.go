@@ -152,15 +152,24 @@ type client struct{ store Store }
 // unmetAnswer returns the answer of a compare-and-set that found another value. If
 // the system reported that value, the answer is [key, [old, new, found]].
 func unmetAnswer(key int, v [2]int, s Swap) (json.RawMessage, error) {
-	err := fmt.Errorf("%w: the value is not %d", history.ErrUnmet, v[0])
+	err := unmetError(v[0])
 	switch {
 	case !s.Known:
 		return nil, err
 	case s.Absent:
 		return gen.Keyed(key, fmt.Appendf(nil, "[%d,%d,null]", v[0], v[1])), err
 	}
-	return gen.Keyed(key, fmt.Appendf(nil, "[%d,%d,%d]", v[0], v[1], s.Value)), err
+	return gen.Keyed(key, workloads.AppendInts(make([]byte, 0, 32), []int{v[0], v[1], s.Value})), err
 }
+
+// unmetError is the value that a compare-and-set did not find. It is too frequent for fmt.Errorf.
+type unmetError int
+
+func (e unmetError) Error() string {
+	return history.ErrUnmet.Error() + ": the value is not " + strconv.Itoa(int(e))
+}
+
+func (unmetError) Unwrap() error { return history.ErrUnmet }
 
 func (c client) Invoke(ctx context.Context, op gen.Op) (json.RawMessage, error) {
 	key, arg, err := gen.SplitKeyed(op.Value)
@@ -173,7 +182,7 @@ func (c client) Invoke(ctx context.Context, op gen.Op) (json.RawMessage, error) 
 		if err != nil || !ok {
 			return gen.Keyed(key, nil), err
 		}
-		return gen.Keyed(key, strconv.AppendInt(nil, int64(v), 10)), nil
+		return gen.Keyed(key, strconv.AppendInt(make([]byte, 0, 20), int64(v), 10)), nil
 	case "write":
 		v, err := workloads.DecodeArg[int](op.F, arg)
 		if err != nil {

@@ -75,6 +75,7 @@ type drive struct {
 
 type worker struct {
 	call   *call
+	spare  *call // finished, so that its memory can be used again
 	client *Conn
 	// slow is the number of attempts to connect that ran out of time while no
 	// fault was in force. Each of them makes the next attempt longer, until a
@@ -238,13 +239,17 @@ func (l *Loop) dispatch(src gen.Source, step gen.Step, now time.Duration) *call 
 	}
 	l.free = slices.Delete(l.free, i, i+1)
 	w := &l.workers[step.Worker]
-	c := &call{
+	c := w.spare
+	if c == nil {
+		c = new(call)
+	}
+	*c = call{
 		op: step.Op, worker: step.Worker, process: l.processes[step.Worker],
 		node: l.places.node(step.Worker), client: w.client, meant: step.Due,
 		refusing: l.places.refuses[l.places.at[step.Worker]], connect: l.connectTimeout(w),
 	}
 	c.due = now + c.connect + l.OpTimeout + grace
-	w.call = c
+	w.call, w.spare = c, nil
 	l.inFlight++
 	src.Observe(c.worker, c.event(now, history.Invoke))
 	return c
@@ -259,7 +264,7 @@ func (l *Loop) collectCalls(src gen.Source) {
 		if w.call != c {
 			continue // the call was abandoned, and has returned now
 		}
-		w.call, w.client = nil, c.client
+		w.call, w.spare, w.client = nil, c, c.client
 		switch {
 		case c.opening == 0: // the call did not need a new connection
 		case c.opening < l.OpTimeout:
