@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -71,6 +72,9 @@ type drive struct {
 	done bool
 	// askAt is when the source wants to be asked again, and wakeAt is when Drive wakes up by itself.
 	askAt, wakeAt time.Duration
+	// panicked is a panic of the source in the task of a worker. It belongs to the caller of
+	// Drive, who may have faults to heal.
+	panicked error
 }
 
 type worker struct {
@@ -138,7 +142,11 @@ func (l *Loop) Drive(ctx, stop context.Context, src gen.Source) error {
 	d := &drive{ctx: ctx, stop: stop, src: src}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	defer func() { d.done = true }() // after a panic, the workers must not go on
 	for {
+		if d.panicked != nil {
+			panic(d.panicked)
+		}
 		for c := l.nextCall(d); c != nil; c = l.nextCall(d) {
 			l.startTask(d, c)
 		}
@@ -190,6 +198,12 @@ func (l *Loop) startTask(d *drive, c *call) {
 func (l *Loop) deliver(d *drive, finished *call) (next *call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	defer func() {
+		if p := recover(); p != nil {
+			d.done, d.panicked = true, fmt.Errorf("%v\n%s", p, debug.Stack())
+			l.Runtime.Wake()
+		}
+	}()
 	l.delivered = append(l.delivered, finished)
 	abandoned := l.workers[finished.worker].call != finished // then d may have ended long ago
 	if isRealTime(l.Runtime) && !abandoned {
@@ -219,16 +233,18 @@ func (l *Loop) waitForEvent(d *drive) {
 	if stop.Err() != nil {
 		stop = context.WithoutCancel(d.ctx)
 	}
-	l.mu.Unlock()
-	func() {
-		defer l.mu.Lock()
-		l.Runtime.Wait(stop, at)
-	}()
+	l.waitUnlocked(stop, at)
 	for w := range l.workers {
 		if c := l.workers[w].call; c != nil && l.Now() >= c.due {
 			l.abandonCall(c)
 		}
 	}
+}
+
+func (l *Loop) waitUnlocked(ctx context.Context, until time.Duration) {
+	l.mu.Unlock()
+	defer l.mu.Lock()
+	l.Runtime.Wait(ctx, until)
 }
 
 // dispatch gives a step to its worker.

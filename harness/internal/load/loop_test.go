@@ -3,7 +3,9 @@ package load
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -26,6 +28,37 @@ func (f clientFunc) Invoke(context.Context, gen.Op) (json.RawMessage, error) {
 	return nil, nil
 }
 
+func startLoop(client clientFunc) *Loop {
+	l := &Loop{
+		Runtime: RealTime(), Nodes: []string{"n1"}, Concurrency: 10, OpTimeout: time.Second, Journal: discard{},
+		Open: func(context.Context, string, int) (io.Closer, error) { return io.NopCloser(nil), nil },
+		Bind: func(io.Closer) (workloads.Client, error) { return client, nil },
+	}
+	l.Start()
+	return l
+}
+
+func TestPanicOfASourceReachesTheCallerOfDrive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		asked := 0
+		src := gen.Func(func() gen.Op {
+			asked++
+			if asked == 100 {
+				panic("broken source")
+			}
+			return gen.Op{F: "read"}
+		})
+		defer func() {
+			p := recover()
+			time.Sleep(time.Minute)
+			if !strings.Contains(fmt.Sprint(p), "broken source") || asked != 100 {
+				t.Errorf("got panic %v and %d operations, want the source's panic and no operation after it", p, asked)
+			}
+		}()
+		_ = startLoop(func() { time.Sleep(time.Millisecond) }).Drive(t.Context(), t.Context(), src)
+	})
+}
+
 // TestBusyWorkersAndOneThatHangs checks that Drive still abandons a call that a task has
 // taken by itself, and that the late return of this call starts nothing.
 func TestBusyWorkersAndOneThatHangs(t *testing.T) {
@@ -38,12 +71,7 @@ func TestBusyWorkersAndOneThatHangs(t *testing.T) {
 			}
 			time.Sleep(100 * time.Millisecond)
 		})
-		l := &Loop{
-			Runtime: RealTime(), Nodes: []string{"n1"}, Concurrency: 10, OpTimeout: time.Second, Journal: discard{},
-			Open: func(context.Context, string, int) (io.Closer, error) { return io.NopCloser(nil), nil },
-			Bind: func(io.Closer) (workloads.Client, error) { return client, nil },
-		}
-		l.Start()
+		l := startLoop(client)
 		defer l.Close()
 		if err := l.Drive(t.Context(), t.Context(), gen.Limit(calls, gen.Repeat(gen.Op{F: "read"}))); err != nil || l.Now() > 11*time.Second {
 			t.Errorf("got %v after %v, want the end within 11s", err, l.Now())
