@@ -20,7 +20,7 @@ func (c *Conn) Slot(ctx context.Context) (any, error) {
 
 // LocalImage returns the image that is built if no registry is available.
 func LocalImage() docker.Image {
-	img := image("")
+	img := image()
 	img.Ref = ""
 	return img
 }
