@@ -4,7 +4,8 @@
 # CASSANDRA_HOME/lib. The configuration is in /capstan. It has the settings of the
 # image's cassandra.yaml, if that is the user's.
 #   HEAP       the size of the heap, e.g. 512M
-#   arguments  are passed to the Java virtual machine
+#   arguments  are passed to the Java virtual machine. After the word nodetool, they go
+#              to this tool, for which capstan's image has no script.
 set -eu
 home=${CASSANDRA_HOME:-/opt/cassandra}
 data=/var/lib/cassandra
@@ -28,6 +29,12 @@ for p in java.base/java.lang java.base/java.lang.module java.base/java.lang.refl
 done
 
 export JDK_JAVA_OPTIONS="$open" # Java 8 would refuse them as arguments
+
+if [ "${1:-}" = nodetool ]; then
+	shift
+	exec java -cp "/capstan:$home/lib/*" -Xmx128M -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
+		-Duser.home=/tmp -Dlogback.configurationFile=logback.xml org.apache.cassandra.tools.NodeTool "$@"
+fi
 
 # The classes of a release tell which form of the configuration it takes.
 has() { grep -qs "org/apache/cassandra/$1.class" "$home"/lib/*cassandra-[0-9a]*.jar; }

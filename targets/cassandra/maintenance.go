@@ -6,10 +6,6 @@ import (
 	"strings"
 )
 
-// nodetool runs the vendor's tool from the jars of the server, because capstan's image has none of its scripts.
-const nodetool = `exec java -cp "/capstan:${CASSANDRA_HOME:-/opt/cassandra}/lib/*" -Xmx128M -XX:+UseSerialGC -XX:TieredStopAtLevel=1 ` +
-	`-Duser.home=/tmp -Dlogback.configurationFile=logback.xml org.apache.cassandra.tools.NodeTool "$@"`
-
 func taskNames() []string { return []string{"cleanup", "compact", "flush", "repair"} }
 
 // tasks returns the commands of nodetool, for the keyspace of the run.
@@ -25,7 +21,7 @@ func (s *system) tasks() map[string]func(context.Context, string) (string, error
 				return "", errors.New("capstan runs nodetool only in Docker")
 			}
 			before := s.dataFiles(ctx, node)
-			if _, err := s.Cluster().Exec(ctx, node, append([]string{"sh", "-c", nodetool, "nodetool"}, words...)...); err != nil {
+			if _, err := s.Cluster().Exec(ctx, node, append([]string{"/capstan/entry.sh", "nodetool"}, words...)...); err != nil {
 				return "", err
 			}
 			// A repair compares the replicas, even if it then changes nothing.
