@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime"
 	"time"
 
 	"github.com/capstan-dev/capstan/harness/internal/streams"
@@ -93,17 +92,11 @@ func NewLocal(s Setup, t *Timeline) *Local {
 	return &Local{s, loop, params, s.Workload.Source(params)}
 }
 
-// ballast is the size of memory that is never touched. With it, the garbage collector runs
-// a few times a second at full speed, instead of dozens of times. No setting of the process changes.
-const ballast = 32 << 20
-
 // RunLoad keeps the rate of the plan.
 func (l *Local) RunLoad(ctx, stop context.Context, limit time.Duration, goOn func() bool) error {
 	src := l.ops
 	if rate := l.setup.Plan.Rate; rate != 0 {
 		src = gen.Rate(rate, streams.Pace.Of(l.setup.Plan.Seed), src)
-	} else if isRealTime(l.loop.Runtime) {
-		defer runtime.KeepAlive(make([]byte, ballast))
 	}
 	return l.loop.Drive(ctx, stop, gen.TimeLimit(limit, conditionalSource{src, goOn}))
 }
