@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -17,7 +18,7 @@ import (
 const (
 	// attemptTime is how long a breakpoint waits for a thread. Then the agent looks for new
 	// threads, and draws another function if it may.
-	attemptTime = 250 * time.Millisecond
+	attemptTime = 150 * time.Millisecond
 	// missWeight is how many turns a function loses if no thread came. Most of those are loops that never return.
 	missWeight = 3
 )
@@ -72,6 +73,7 @@ func (b *breakpoints) hold(ctx context.Context, want Breakpoint) (Held, error) {
 // seek makes attempts until a thread arrives. Then it calls arrived, and returns when the hold is over.
 func (b *breakpoints) seek(ctx context.Context, h *hold, want Breakpoint, arrived func()) (failed error) {
 	rng := rand.New(rand.NewPCG(want.Seed, 0))
+	var running map[string]int
 	for end := time.Now().Add(time.Duration(want.Within)); time.Now().Before(end) && ctx.Err() == nil; {
 		processes, err := b.list(want.Container)
 		if err != nil {
@@ -79,8 +81,15 @@ func (b *breakpoints) seek(ctx context.Context, h *hold, want Breakpoint, arrive
 		}
 		threads := b.programs.threadsOf(processes)
 		place := Held{Function: want.Function}
-		if want.Function == "" {
-			place = b.draw(ctx, threads, rng)
+		if want.Function == "" && len(running) == 0 {
+			running = runningFunctions(ctx, threads)
+		}
+		switch {
+		case want.Function != "":
+		case len(running) > 0:
+			place = b.draw(running, rng)
+		case !slices.ContainsFunc(threads, func(t thread) bool { return t.program.isGo }):
+			place.Function = Anywhere
 		}
 		if len(threads) == 0 || place.Function == "" { // the server is dead, or is starting
 			time.Sleep(drainEvery)
@@ -102,27 +111,31 @@ func (b *breakpoints) seek(ctx context.Context, h *hold, want Breakpoint, arrive
 		}
 		if want.Function == "" {
 			b.addTurns(place.Function, missWeight)
+			delete(running, place.Function)
 		}
 	}
 	return failed
 }
 
-// draw chooses among the functions that run now, and that had the fewest turns.
-func (b *breakpoints) draw(ctx context.Context, threads []thread, rng *rand.Rand) Held {
-	names := slices.Sorted(maps.Keys(runningFunctions(ctx, threads)))
-	if len(names) == 0 {
-		if slices.ContainsFunc(threads, func(t thread) bool { return t.program.isGo }) {
-			return Held{}
+// draw chooses among the running functions that had the fewest turns. Those that are often on a stack come
+// first: they begin the large steps of the server's work, and the others are inside of one such step.
+func (b *breakpoints) draw(running map[string]int, rng *rand.Rand) Held {
+	names, luck := slices.Sorted(maps.Keys(running)), map[string]float64{}
+	for _, name := range names {
+		luck[name] = rng.ExpFloat64() / float64(running[name])
+		if carriesMessages.MatchString(name) {
+			luck[name] *= 100
 		}
-		return Held{Function: Anywhere}
 	}
-	rng.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	name := slices.MinFunc(names, func(x, y string) int { return b.turns[x] - b.turns[y] })
+	name := slices.MinFunc(names, func(x, y string) int { return cmp.Or(b.turns[x]-b.turns[y], cmp.Compare(luck[x], luck[y])) })
 	b.turns[name]++
 	return Held{Function: name, Among: len(names)}
 }
+
+// carriesMessages matches functions in Go packages for the network. To hold them is much like a delay.
+var carriesMessages = regexp.MustCompile(`(http|rpc|transport)[^/.]*\.[^/]*$`)
 
 func (b *breakpoints) addTurns(name string, n int) {
 	b.mu.Lock()

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"sync/atomic"
 	"time"
@@ -130,8 +131,9 @@ func (s sampler) drain(found func(address uint64)) (stacks int) {
 	return stacks
 }
 
-// runningFunctions returns the functions of the server's own code that its threads are in for a short while.
-func runningFunctions(ctx context.Context, threads []thread) map[string]bool {
+// runningFunctions returns the functions of the server's own code that its threads are in for a short while,
+// and how often each was on a stack.
+func runningFunctions(ctx context.Context, threads []thread) map[string]int {
 	var samplers []sampler
 	for _, t := range threads {
 		if len(t.program.functions) == 0 {
@@ -142,19 +144,20 @@ func runningFunctions(ctx context.Context, threads []thread) map[string]bool {
 			samplers = append(samplers, s)
 		}
 	}
-	own, looked := map[string]bool{}, map[string]bool{}
+	seen, isOwn := map[string]int{}, map[string]bool{}
 	end := time.Now().Add(maxSampling)
 	for stacks := 0; len(samplers) > 0 && stacks < enoughSamples && time.Now().Before(end) && ctx.Err() == nil; {
 		time.Sleep(drainEvery)
 		for _, s := range samplers {
 			stacks += s.drain(func(address uint64) {
 				name := s.program.nameAt(address - s.shift)
-				if !looked[name] && s.program.isOwn(name) {
-					own[name] = true
+				if seen[name] == 0 {
+					isOwn[name] = s.program.isOwn(name)
 				}
-				looked[name] = true
+				seen[name]++
 			})
 		}
 	}
-	return own
+	maps.DeleteFunc(seen, func(name string, _ int) bool { return !isOwn[name] })
+	return seen
 }

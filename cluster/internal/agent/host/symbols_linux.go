@@ -200,7 +200,7 @@ func (p *program) starts(name string) (all []uint64) {
 var plumbing = regexp.MustCompile(`^(archive|bufio|bytes|cmp|compress|container|context|crypto|encoding|errors|expvar|fmt|hash|internal|io|` +
 	`iter|log|maps|math|mime|net|os|path|reflect|regexp|runtime|slices|sort|strconv|strings|sync|syscall|text|time|type|unicode|unique|` +
 	`vendor|weak)[./]|^[^.]*$|^(google\.)?golang\.org/|^go\.(uber\.org|opentelemetry\.io)/|` +
-	`^github\.com/(beorn7|cespare|gogo|golang|grpc-ecosystem|klauspost|prometheus|sirupsen|soheilhy)/|pb\.[^/]*$`)
+	`^github\.com/(beorn7|cespare|gogo|golang|grpc-ecosystem|klauspost|prometheus|sirupsen|soheilhy)/|pb\.[^/]*$|\.gowrap\d+$`)
 
 // isOwn returns true if a function is worth a breakpoint that nobody has asked for by name.
 func (p *program) isOwn(name string) bool {
