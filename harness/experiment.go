@@ -72,7 +72,8 @@ type Haste struct {
 	Boot, Check time.Duration
 	// Recovery and Convergence give up after seconds on a system that stays silent, or whose replicas differ.
 	// To prove that these are defects takes minutes.
-	Recovery, Convergence bool
+	// Readiness does the same with a system that does not call itself whole.
+	Recovery, Convergence, Readiness bool
 	// Advice leaves out the search for levels at which more is promised.
 	Advice bool
 }
@@ -272,7 +273,7 @@ func (r *running) recordHistory(journal history.Recorder, info *plan.Info) recor
 		FinalReads: r.needsFinalReads(),
 		OnBegin:    func(n *nemesis.Nemesis) { r.nemesis = n },
 		Boot:       info.Boot,
-		NoRecovery: r.Haste.Recovery, NoConvergence: r.Haste.Convergence,
+		NoRecovery: r.Haste.Recovery, NoConvergence: r.Haste.Convergence, NoReadiness: r.Haste.Readiness,
 		Removed: !r.KeepCluster && !r.Topology.External && r.Reuse == nil && borrowed(r.system) == "",
 	}
 	if r.StopAtFirst && c.Judge == nil {

@@ -136,6 +136,8 @@ type Cluster struct {
 	host     *hostAgent
 	thaw     *thawAgent
 	holds    atomic.Int64 // counts the breakpoints
+	// direct is true once this process has exchanged packets with the nodes at their own addresses.
+	direct atomic.Bool
 
 	restarting sync.Mutex // held while a node's network is started again
 
@@ -281,8 +283,13 @@ func (c *Cluster) findNode(name string) (*Node, error) {
 // forEachNode runs f for all nodes in parallel.
 func (c *Cluster) forEachNode(f func(*Node) error) error { return task.Each(c.Nodes, f) }
 
-// Addr returns the address at which clients reach a published port of a node.
+// Addr returns the address at which clients reach a published port of a node. If it can, it leaves
+// out the engine's proxy, which would add its own work and delay to each call.
 func (c *Cluster) Addr(node string, port int) (string, error) {
+	return c.address(node, port, c.direct.Load())
+}
+
+func (c *Cluster) address(node string, port int, direct bool) (string, error) {
 	n, err := c.findNode(node)
 	if err != nil {
 		return "", err
@@ -292,7 +299,7 @@ func (c *Cluster) Addr(node string, port int) (string, error) {
 		addr = c.e.access.foreignAddress(end, port)
 	} else if p, ok := n.ports[port]; !ok {
 		return "", fmt.Errorf("%s: port %d is not published", node, port)
-	} else if c.e.access.self != "" {
+	} else if direct || c.e.access.self != "" {
 		addr = net.JoinHostPort(n.IP.String(), strconv.Itoa(port))
 	} else {
 		addr = net.JoinHostPort(c.e.access.host, strconv.Itoa(p))
@@ -319,7 +326,7 @@ func (c *Cluster) Endpoints(node string) (all []string) {
 		return nil
 	}
 	for _, port := range slices.Sorted(maps.Keys(n.ports)) {
-		if addr, err := c.Addr(node, port); err == nil {
+		if addr, err := c.address(node, port, false); err == nil {
 			all = append(all, addr)
 		}
 	}

@@ -42,8 +42,10 @@ func (c *Cluster) waitForLinks(ctx context.Context, v6 bool) error {
 	if err := c.links.WaitForLinks(ctx, v6); err != nil {
 		return err
 	}
-	if err := c.links.ListenForClients(ctx); err != nil {
+	err := c.links.ListenForClients(ctx)
+	if err != nil {
 		c.log.Info("the links between clients and nodes cannot be probed", "cause", err)
 	}
+	c.direct.Store(err == nil && c.e.ssh == nil && !c.e.isRemote())
 	return nil
 }

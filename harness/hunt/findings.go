@@ -120,7 +120,10 @@ func (h *Hunt) findSame(g group) int {
 		case !o.isLike(g) || o.Shrunk:
 			return false
 		case g.violated():
-			return h.swarm != nil && (o.Sort == g.Sort || g.Sort == "" && g.Run.Outcome == overview.Allowed || containsAll(g.Faults, o.Faults))
+			if g.Run.Outcome == overview.Allowed { // each edge has its own sort
+				return h.swarm != nil && (o.Sort == g.Sort || g.Sort == "")
+			}
+			return h.swarm != nil && (o.Sort == g.Sort || containsAll(g.Faults, o.Faults))
 		}
 		return o.Sort == g.Sort
 	})
@@ -262,13 +265,15 @@ func (g *group) show(run reports.Run) {
 	g.Faults, g.Run = kindsOf(faults), overview.Describe("", run, nil)
 	g.Run.Expect, g.Run.Expected, g.Run.Finding, g.Run.Times = "", "", true, times
 	// A race that came once in a short run needs more time to come again.
-	isOnce := slices.ContainsFunc(run.Plan.Faults, func(f plan.Fault) bool { return f.Once && f.For < run.Plan.TimeLimit/2 })
-	if g.violated() && !run.Info.Virtual && !isOnce && run.Plan.TimeLimit < repeatTime {
-		g.Run.Rerun += fmt.Sprintf(" --time-limit %.0fs", repeatTime.Seconds())
+	isScripted := slices.ContainsFunc(run.Plan.Faults, func(f plan.Fault) bool { return f.Once })
+	if !g.violated() || run.Info.Virtual || isScripted || run.Plan.TimeLimit >= repeatTime {
+		return
 	}
+	run.Info.StopAtFirst, run.Info.OnlyBrokenPromises = true, g.Run.Outcome == overview.Broken
+	g.Run.Rerun = fmt.Sprintf("%s --time-limit %.0fs", reports.Rerun(run), repeatTime.Seconds())
 }
 
-// repeatTime is the least length of the run that repeats a finding.
+// repeatTime is the least time limit of the run that repeats a finding.
 const repeatTime = time.Minute
 
 func (h *Hunt) announce(g group) {

@@ -157,7 +157,7 @@ func (s savedState) neverTried() overview.Table {
 		byReason := map[string][]string{}
 		for _, v := range slices.Sorted(maps.Keys(s.Swarm.Tried[dimension])) {
 			if tally := s.Swarm.Tried[dimension][v]; tally != nil && tally.Runs == 0 {
-				why := cmp.Or(tally.Refused, "not drawn yet")
+				why := cmp.Or(tally.Refused, "not drawn yet, or never in force")
 				byReason[why] = append(byReason[why], v)
 			}
 		}

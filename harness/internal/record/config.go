@@ -37,7 +37,8 @@ type Config struct {
 	// JudgeOnlyTells is true if Found never ends the run. Then very fast clients do without the judge.
 	JudgeOnlyTells bool
 	// With NoRecovery and NoConvergence, the run does not wait until it can prove these findings.
-	NoRecovery, NoConvergence bool
+	// With NoReadiness, it does not wait long for the system's word that it is whole.
+	NoRecovery, NoConvergence, NoReadiness bool
 	// Removed is true if the cluster is removed after the run, so that an
 	// interruption need not wait for the heal.
 	Removed bool

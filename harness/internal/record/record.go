@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/capstan-dev/capstan/harness/internal/health"
 	"github.com/capstan-dev/capstan/harness/internal/load"
@@ -34,6 +35,7 @@ func Run(ctx, stop context.Context, c Config) Outcome {
 	}
 	r.endLoad(err)
 	healed := r.healAll()
+	r.healedAt = r.timeline.Now()
 	if r.needsFinalReads() {
 		r.finalReads(healed)
 	}
@@ -57,6 +59,7 @@ type run struct {
 	leaders   func() *plan.Leaders
 	// unhealed is true if the last heal has failed.
 	unhealed bool
+	healedAt time.Duration
 	// nonReads counts the calls that are no reads.
 	nonReads atomic.Int64
 	// recent is nil if the plan has no bounds that end the run.

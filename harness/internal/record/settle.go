@@ -84,11 +84,21 @@ func (r *run) removedServer() string {
 
 // awaitReady waits for the system's own word, until the time for healing is over.
 func (r *run) awaitReady() error {
-	left := max(r.nemesis.healTimeLeft()-r.Plan.Quiesce, letGo)
+	left := r.nemesis.healTimeLeft() - r.Plan.Quiesce
+	if r.NoReadiness {
+		left = min(left, r.hasteLeft())
+	}
+	left = max(left, letGo)
 	r.Phase(fmt.Sprintf("waiting until the system is ready, for at most %v", left.Round(time.Second)))
 	limit, cancel := r.timeline.Runtime.WithTimeout(r.ctx, left)
 	defer cancel()
 	return r.System.Ready(limit)
+}
+
+// hasteLeft returns how much longer a run in haste waits. All its waits after the heal share this time.
+func (r *run) hasteLeft() time.Duration {
+	h := r.Health().Health
+	return r.healedAt + hastyWait + h.Boot + h.Failover - r.timeline.Now()
 }
 
 // mayWait returns false if the run was told to end, or has its answer.
@@ -198,7 +208,7 @@ func (r *run) repeat(
 		if proven || hopeless || r.timeline.Faults.Load() > 0 {
 			break
 		}
-		if isHasty() && waited >= hastyWait+info.Health.Boot+info.Health.Failover {
+		if isHasty() && waited >= hastyWait && r.hasteLeft() <= 0 {
 			r.out.AddProblem("%s, and the run did not wait until that proves anything", why)
 			break
 		}

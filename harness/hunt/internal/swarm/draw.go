@@ -59,8 +59,12 @@ func (d *drawing) draw(seed uint64) (Run, error) {
 	if err != nil {
 		return Run{}, err
 	}
+	threat := string(script.threat)
+	if v.edge != nil && v.edge.together {
+		threat += " beside other faults"
+	}
 	return Run{
-		Experiment: s, Threat: string(script.threat), Edge: v.edge != nil, MayBreak: d.mayBreak(s), Boot: d.bootLimit(v.topology),
+		Experiment: s, Threat: threat, Edge: v.edge != nil, MayBreak: d.mayBreak(s), Boot: d.bootLimit(v.topology),
 		visit: v, picks: d.picks,
 	}, nil
 }
@@ -116,6 +120,8 @@ func (d *drawing) chooseTopology(a aim) *topology {
 		weight := 1.0
 		if nodes := float64(max(1, slices.Min(d.countsFor(t, a)))); a.prefersSpeed {
 			weight = math.Pow(nodes, -6)
+		} else if len(t.Roles) > 0 { // it has all parts of a plain cluster, and more that can fail apart
+			weight = 4
 		}
 		options = append(options, option{t.target, weight * d.strengthOf(t, a)})
 	}

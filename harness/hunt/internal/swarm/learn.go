@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/faultkinds"
 	"github.com/capstan-dev/capstan/internal/settings"
 	"github.com/capstan-dev/capstan/reports"
@@ -34,8 +35,14 @@ func (s *Swarm) Learn(r Run, result reports.Run, took time.Duration, violated, r
 			m.Decks[p.deckKey()].Runs = edgeTries
 		}
 	}
+	inForce := kindsInForce(result.History)
 	for _, p := range shown(r.picks) {
-		m.tried(p.dimension, p.value).add(counted)
+		if p.dimension != ofFault || inForce[p.value] {
+			m.tried(p.dimension, p.value).add(counted)
+		}
+	}
+	if h := info.Health; h != nil && h.NotReady != "" && !r.MayBreak && !slices.Contains(m.Unready, r.Plan.Target) {
+		m.Unready = append(m.Unready, r.Plan.Target)
 	}
 	if v.runs == 0 && !info.Virtual {
 		m.Boots[v.topology.target] = follow(m.Boots[v.topology.target], info.Boot)
@@ -45,6 +52,16 @@ func (s *Swarm) Learn(r Run, result reports.Run, took time.Duration, violated, r
 	idle := min(took-counted.Load, 2*m.Boots[v.topology.target]+6*time.Second)
 	m.Idle[idleKey(v)] = follow(m.Idle[idleKey(v)], idle)
 	v.runs, v.spent, v.cluster.Disk = v.runs+1, v.spent+took, r.Plan.Disk
+}
+
+func kindsInForce(h *history.History) map[string]bool {
+	kinds := map[string]bool{}
+	for _, w := range history.Windows(h) {
+		for _, name := range faultkinds.InText(w.Fault) {
+			kinds[name] = kinds[name] || w.Force() != history.NotProven
+		}
+	}
+	return kinds
 }
 
 // follow is a moving average that soon forgets long times, like the one for building an image.

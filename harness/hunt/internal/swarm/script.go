@@ -56,8 +56,9 @@ func (s script) faultsWithin(limit time.Duration) []plan.Fault {
 		f.At, f.For = limit-scale(f.At), scale(f.For)
 		all = append(all, f)
 	}
-	for _, f := range s.always {
-		f.Once, f.At, f.For = true, (limit / 20).Truncate(time.Millisecond), (limit * 9 / 10).Truncate(time.Millisecond)
+	for i, f := range s.always { // once in this run, and again and again in a longer one; with equal intervals, they would take turns
+		f.Every, f.Steady = (limit * time.Duration(94-i) / 100).Truncate(time.Millisecond), true
+		f.For = (f.Every * 19 / 20).Truncate(time.Millisecond)
 		all = append(all, f)
 	}
 	return all
@@ -115,7 +116,11 @@ func (d *drawing) longEnough() time.Duration { return faultkinds.LongEnoughFor(d
 
 // restartTime guesses how long a server needs until it works again.
 func (d *drawing) restartTime() time.Duration {
-	return min(20*time.Second, max(time.Second, d.memory.Boots[d.visit.topology.target]/4)).Round(100 * time.Millisecond)
+	boot := d.memory.Boots[d.visit.topology.target]
+	if boot == 0 && d.hasContainers() {
+		boot = 6 * time.Second
+	}
+	return min(20*time.Second, max(time.Second, boot/4)).Round(100 * time.Millisecond)
 }
 
 func (d *drawing) addFault(s *script, k nemesis.Kind, isMain bool) {

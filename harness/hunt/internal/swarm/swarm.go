@@ -127,7 +127,7 @@ func (s *Swarm) Next(seed uint64, kept bool) (Run, error) {
 
 // isOver returns true if a cluster has repaid its start.
 func (s *Swarm) isOver(v *visit) bool {
-	const shortest, longest, boots = 20 * time.Second, 3 * time.Minute, 5
+	const shortest, longest, boots = 20 * time.Second, 3 * time.Minute, 4
 	return v.edge != nil || v.spent >= min(longest, max(shortest, boots*s.memory.Boots[v.topology.target]))
 }
 
