@@ -56,6 +56,8 @@ func planFields() []field[Plan] {
 			schema{"type": "object", "additionalProperties": text()},
 			func(d *decoder, n *yaml.Node, at string, p *Plan) { p.Set = d.readSet(n, at, p.Set) }}},
 		{"ops-per-key", "Operations on a key before the clients use a new one. Default: the workload's.", integer(1, 1e6, func(p *Plan) *int { return &p.OpsPerKey })},
+		{"transactions", "Shape of the transactions of append and wr; crossed: in pairs that invite write skew. Default: random.",
+			oneOf(TransactionShapes(), func(p *Plan) *string { return &p.Transactions })},
 		{"clients-from", "Number of pods for the clients, on Kubernetes. Default: 1.", integer(1, 100, func(p *Plan) *int { return &p.ClientsFrom })},
 		{"concurrency", "Number of clients at the same time.", integer(1, 100000, func(p *Plan) *int { return &p.Concurrency })},
 		{"rate", "Operations per second of all clients together; 0 for no limit.", value[Plan]{

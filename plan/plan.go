@@ -47,6 +47,8 @@ type Plan struct {
 	// OpsPerKey is the number of operations on a key before the clients
 	// continue with a new key. 0 means the workload's default.
 	OpsPerKey int
+	// Transactions is one of TransactionShapes, or empty for the first.
+	Transactions string
 	// Concurrency is the number of client processes at the same time.
 	Concurrency int
 	// ClientsFrom is the number of pods over which the clients are spread, on
@@ -108,6 +110,15 @@ const (
 
 // Expectations returns the values of Plan.Expect.
 func Expectations() []string { return []string{Violation, NoViolation} }
+
+// These are the values of Plan.Transactions.
+const (
+	Random  = "random"
+	Crossed = "crossed"
+)
+
+// TransactionShapes returns the values of Plan.Transactions.
+func TransactionShapes() []string { return []string{Random, Crossed} }
 
 // Disks returns the values of Plan.Disk.
 func Disks() []string { return []string{"plain", "loop", "fuse"} }
@@ -212,6 +223,9 @@ func (p Plan) YAML() []byte {
 	}
 	if p.OpsPerKey > 0 {
 		line("ops-per-key", "%d", p.OpsPerKey)
+	}
+	if p.Transactions != "" {
+		line("transactions", "%s", p.Transactions)
 	}
 	line("concurrency", "%d", p.Concurrency)
 	if p.ClientsFrom > 0 {

@@ -99,6 +99,7 @@ func rerunWithFlags(r Run) string {
 	}
 	add(p.ClientsFrom > 0, "--clients-from", fmt.Sprint(p.ClientsFrom))
 	add(p.Concurrency != d.Concurrency, "--concurrency", fmt.Sprint(p.Concurrency))
+	add(p.Transactions != "", "--transactions", p.Transactions)
 	add(p.OpsPerKey > 0, "--ops-per-key", fmt.Sprint(p.OpsPerKey))
 	add(p.Rate != d.Rate, "--rate", fmt.Sprintf("%g", p.Rate))
 	add(p.TimeLimit != d.TimeLimit, "--time-limit", p.TimeLimit.String())

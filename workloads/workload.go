@@ -25,7 +25,12 @@ type Params struct {
 	// continue with a new key, if the workload has keys. 0 means the workload's
 	// default.
 	OpsPerKey int
+	// Crossed is only for workloads that are Crossable.
+	Crossed bool
 }
+
+// Crossable is a workload whose transactions can come in pairs, in which each reads what the other writes.
+type Crossable interface{ Crossable() }
 
 // Workload generates operations, sends them over a target's connection, and
 // provides the checks for the history.

@@ -28,6 +28,7 @@ type planFlags struct {
 	nodes, concurrency   int
 	opsPerKey            int
 	rate, seed, disk     string
+	transactions         string
 	image, version       string
 	memory, cpus         string
 	timeLimit, opTimeout time.Duration
@@ -52,6 +53,7 @@ func (f *planFlags) register(cmd *cobra.Command) {
 	fl.StringArrayVar(&f.endpoint, "endpoint", nil, "`ADDRESS` of a node that is already running, like postgres://HOST:5432/DB; repeatable, once for each node; write '${NAME}' or '${file:PATH}' for a secret, to read it from the environment or a file")
 	fl.IntVar(&f.concurrency, "concurrency", d.Concurrency, "`NUMBER` of clients at a time")
 	fl.IntVar(&f.clientsFrom, "clients-from", 0, "`NUMBER` of pods over which the clients are spread, on Kubernetes (default: one)")
+	fl.StringVar(&f.transactions, "transactions", "", "`SHAPE` of the transactions of append and wr: random (default), or crossed pairs")
 	fl.IntVar(&f.opsPerKey, "ops-per-key", 0, "`NUMBER` of operations on a key before the clients use a new one (default: the workload's)")
 	fl.StringVar(&f.rate, "rate", fmt.Sprint(d.Rate), "`NUMBER` of operations a second over all clients; 0: as many as they can send; "+
 		"the latencies of reports and requirements leave out the wait for a free client")
@@ -178,6 +180,12 @@ func (f *planFlags) overrideFields(cmd *cobra.Command, p *plan.Plan) error {
 	}
 	if given("concurrency") {
 		p.Concurrency = f.concurrency
+	}
+	if given("transactions") {
+		p.Transactions = f.transactions
+		if !slices.Contains(plan.TransactionShapes(), f.transactions) {
+			errs = append(errs, fmt.Errorf("--transactions %q: want one of %s", f.transactions, strings.Join(plan.TransactionShapes(), ", ")))
+		}
 	}
 	if given("ops-per-key") {
 		p.OpsPerKey = f.opsPerKey

@@ -51,6 +51,7 @@ func TestRerunHasAllFlags(t *testing.T) {
 		"node-memory": "512MiB", "node-cpus": "0.5", "endpoint": "redis://db:6379", "concurrency": "7", "ops-per-key": "40", "rate": "33",
 		"time-limit": "17s", "seed": "9", "client-pause": "2s", "boot-timeout": "3m0s", "op-timeout": "2s", "stop-at-first": "true",
 		"on": "kubernetes", "context": "staging", "namespace": "test", "agent-image": "capstan:1", "clients-from": "3", "set": "fsync=off",
+		"transactions": "crossed",
 	}
 	other := map[string]string{
 		"plan": "the line has its content", "as-run": "the line has its plan", "output": "each run has its own folder", "keep": "it begins after the run",

@@ -13,6 +13,7 @@ import (
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/reports"
+	"github.com/capstan-dev/capstan/workloads"
 )
 
 const (
@@ -73,6 +74,9 @@ system.`,
 			}
 			if s.Plan.ClientPause > 0 && s.Plan.Workload != "lock" {
 				fmt.Fprintf(a.err, "warning: the client pause has no effect on workload %s, only on lock\n", s.Plan.Workload)
+			}
+			if _, can := s.Workload.(workloads.Crossable); s.Plan.Transactions == plan.Crossed && !can {
+				fmt.Fprintf(a.err, "warning: workload %s has no crossed transactions, only append and wr\n", s.Plan.Workload)
 			}
 			return a.run(s, o, printer{asJSON, verbose, fail})
 		},

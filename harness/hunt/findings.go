@@ -310,6 +310,9 @@ func (h *Hunt) setupOf(run reports.Run) string {
 			words = append(words, name+"="+p.Level[name])
 		}
 	}
+	if p.Transactions == plan.Crossed {
+		words = append(words, "crossed transactions")
+	}
 	if p.ClientPause > 0 {
 		words = append(words, "clients that pause")
 	}

@@ -55,20 +55,24 @@ func (p *pool) nextTxn() []Mop {
 	mops := make([]Mop, 1+p.rng.IntN(maxMops))
 	mix := p.rng.IntN(onlyReads * onlyWrites)
 	for i := range mops {
-		place := p.drawPlace()
-		k := p.keys[place]
+		k := p.keys[p.drawPlace()]
 		if mix%onlyReads == 0 || mix/onlyReads > 0 && p.rng.IntN(2) == 0 {
 			mops[i] = Mop{F: "r", Key: k}
-			continue
-		}
-		p.writes[k]++
-		mops[i] = Mop{F: p.write, Key: k, Value: p.writes[k]}
-		if p.writes[k] >= p.perKey {
-			p.keys[place] = p.next
-			p.next++
+		} else {
+			mops[i] = p.writeTo(k)
 		}
 	}
 	return mops
+}
+
+// writeTo returns the next write of a key, and replaces the key if it has had enough.
+func (p *pool) writeTo(k int) Mop {
+	p.writes[k]++
+	if place := slices.Index(p.keys, k); place >= 0 && p.writes[k] >= p.perKey {
+		p.keys[place] = p.next
+		p.next++
+	}
+	return Mop{F: p.write, Key: k, Value: p.writes[k]}
 }
 
 // drawPlace returns a random place of the pool. The first places are preferred.

@@ -66,16 +66,26 @@ func (*workload) Operations() []string { return []string{"txn"} }
 // Transactional implements workloads.Transactional.
 func (w *workload) Transactional() {}
 
+// Crossable implements workloads.Crossable.
+func (w *workload) Crossable() {}
+
 func (w *workload) Source(p workloads.Params) gen.Source {
 	w.pool = newPool(p.Seed, w.write, p.OpsPerKey)
-	return gen.Func(func() gen.Op { return txnOp(w.pool.nextTxn()) })
+	next := w.pool.nextTxn
+	if p.Crossed {
+		next = newCrossing(w.pool, p.Concurrency).nextTxn
+	}
+	return gen.Func(func() gen.Op { return txnOp(next()) })
 }
 
 // finalMops is the number of keys that each final transaction reads.
 const finalMops = 4
 
-// Final lets every worker read all keys that were written.
-func (w *workload) Final(workloads.Params) gen.Source {
+// manyFinals is the number of final transactions from which fewer workers make them.
+const manyFinals = 4000
+
+// Final lets the workers read all keys that were written, at least one worker on each node.
+func (w *workload) Final(p workloads.Params) gen.Source {
 	if w.pool == nil {
 		return nil
 	}
@@ -87,6 +97,9 @@ func (w *workload) Final(workloads.Params) gen.Source {
 			mops = append(mops, Mop{F: "r", Key: k})
 		}
 		reads = append(reads, txnOp(mops))
+	}
+	if len(reads)*p.Concurrency > manyFinals {
+		return gen.AskWorkers(min(p.Concurrency, max(1, p.Nodes, manyFinals/len(reads))), reads...)
 	}
 	return gen.AskWorkers(0, reads...)
 }

@@ -124,3 +124,34 @@ func TestPool(t *testing.T) {
 		t.Errorf("%d keys were used: the pool does not rotate", n)
 	}
 }
+
+func TestCrossedTransactionsComeInPairs(t *testing.T) {
+	const total = 3000
+	p := newCrossing(newPool(1, "append", 4), 10)
+	open, pairs, written := map[[2]int]int{}, 0, map[[2]int]bool{}
+	for range total {
+		mops := p.nextTxn()
+		for _, m := range mops {
+			if m.F != "r" && written[[2]int{m.Key, m.Value}] {
+				t.Fatalf("%v is written twice, want unique values", m)
+			}
+			written[[2]int{m.Key, m.Value}] = m.F != "r"
+		}
+		if len(mops) != 2 || mops[0].F == mops[1].F {
+			continue
+		}
+		read, write := mops[0].Key, mops[1].Key
+		if mops[1].F == "r" {
+			read, write = write, read
+		}
+		if open[[2]int{write, read}] > 0 {
+			open[[2]int{write, read}]--
+			pairs++
+		} else {
+			open[[2]int{read, write}]++
+		}
+	}
+	if pairs < total/4 {
+		t.Errorf("%d pairs in %d transactions, want that at least half of them have a partner", pairs, total)
+	}
+}

@@ -87,7 +87,7 @@ func NewLocal(s Setup, t *Timeline) *Local {
 	loop.startOn(t)
 	params := workloads.Params{
 		Seed:        streams.Operations.Of(s.Plan.Seed).Uint64(),
-		Concurrency: s.Plan.Concurrency, Nodes: len(s.Nodes), OpsPerKey: s.Plan.OpsPerKey,
+		Concurrency: s.Plan.Concurrency, Nodes: len(s.Nodes), OpsPerKey: s.Plan.OpsPerKey, Crossed: s.Plan.Transactions == plan.Crossed,
 	}
 	return &Local{s, loop, params, s.Workload.Source(params)}
 }

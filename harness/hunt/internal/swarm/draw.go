@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/capstan-dev/capstan/checker/isolation"
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/internal/faultkinds"
 	"github.com/capstan-dev/capstan/internal/guarantee"
@@ -222,12 +223,31 @@ func (d *drawing) drawLoad() {
 		n, _ := strconv.Atoi(v)
 		p.Concurrency = max(n, d.visit.cluster.Nodes, p.ClientsFrom) // each node needs a client
 	})
-	field(ofTurnover, []option{{usual, 6}, {"4", 1}, {"16", 1.5}, {"256", 0.5}}, func(v string) { p.OpsPerKey, _ = strconv.Atoi(v) })
+	d.drawShape()
+	turnovers := []option{{usual, 6}, {"4", 1}, {"16", 1.5}, {"256", 0.5}}
+	if p.Transactions == plan.Crossed { // a conflict is easiest to overlook if the row is new
+		turnovers = []option{{usual, 1}, {"4", 4}, {"16", 1.5}}
+	}
+	field(ofTurnover, turnovers, func(v string) { p.OpsPerKey, _ = strconv.Atoi(v) })
 	if needs := d.visit.topology.OpTimeout; needs == nil || needs(targets.Spec{Workload: p.Workload, Levels: d.levels}) == 0 {
 		field(ofTimeout, []option{{"1s", 3}, {"3s", 1}}, func(v string) { p.OpTimeout, _ = time.ParseDuration(v) })
 	}
 	if p.Workload == "lock" { // the only one whose clients pause; 3 s outlast a lease
 		field(ofPause, []option{{"3s", 6}, {"1s", 1}, {usual, 1}}, func(v string) { p.ClientPause, _ = time.ParseDuration(v) })
+	}
+}
+
+// drawShape crosses transactions mostly where write skew is a defect.
+func (d *drawing) drawShape() {
+	if _, can := d.workload.(workloads.Crossable); !can || d.isNamed(ofShape) {
+		return
+	}
+	model, weight := d.promiseAt(d.levels, nil).Model, 0.15
+	if guarantee.Implies(model, isolation.Serializable) {
+		weight = 2.5
+	}
+	if d.choose(d.visit.aim.name+" "+model, ofShape, []option{{plan.Random, 1}, {plan.Crossed, weight}}) == plan.Crossed {
+		d.plan.Transactions = plan.Crossed
 	}
 }
 

@@ -24,6 +24,8 @@ func (s *Swarm) Learn(r Run, result reports.Run, took time.Duration, violated, r
 		counted.Novel = 1
 	}
 	m.Total.add(counted)
+	inForce := wordsInForce(result.History)
+	hadNoEffect := func(p pick) bool { return (p.dimension == ofFault || p.dimension == ofTask) && !inForce[p.value] }
 	charged := counted
 	if repeats {
 		charged.Time *= 2
@@ -31,13 +33,15 @@ func (s *Swarm) Learn(r Run, result reports.Run, took time.Duration, violated, r
 	for _, p := range distinct(r.picks) {
 		m.Failures[failureKey(v.topology.target, p.dimension, p.value)] = -1
 		tallyIn(m.Decks, p.deckKey()).add(charged)
+		if hadNoEffect(p) {
+			m.Decks[p.deckKey()].Time += idleCharge * took
+		}
 		if violated && p.dimension == ofEdge {
 			m.Decks[p.deckKey()].Runs = edgeTries
 		}
 	}
-	inForce := kindsInForce(result.History)
 	for _, p := range shown(r.picks) {
-		if p.dimension != ofFault || inForce[p.value] {
+		if !hadNoEffect(p) {
 			m.tried(p.dimension, p.value).add(counted)
 		}
 	}
@@ -54,14 +58,18 @@ func (s *Swarm) Learn(r Run, result reports.Run, took time.Duration, violated, r
 	v.runs, v.spent, v.cluster.Disk = v.runs+1, v.spent+took, r.Plan.Disk
 }
 
-func kindsInForce(h *history.History) map[string]bool {
-	kinds := map[string]bool{}
+// idleCharge is for how many more runs a fault or task pays if it had no effect.
+const idleCharge = 4
+
+// wordsInForce returns the kinds and the arguments of the faults that were proven.
+func wordsInForce(h *history.History) map[string]bool {
+	words := map[string]bool{}
 	for _, w := range history.Windows(h) {
-		for _, name := range faultkinds.InText(w.Fault) {
-			kinds[name] = kinds[name] || w.Force() != history.NotProven
+		for word := range strings.FieldsFuncSeq(w.Fault, func(r rune) bool { return strings.ContainsRune(" :,=()+", r) }) {
+			words[word] = words[word] || w.Force() != history.NotProven
 		}
 	}
-	return kinds
+	return words
 }
 
 // follow is a moving average that soon forgets long times, like the one for building an image.

@@ -100,6 +100,7 @@ const (
 	ofRate      = "rate"
 	ofClients   = "concurrency"
 	ofTurnover  = "ops-per-key"
+	ofShape     = "transactions"
 	ofPause     = "client-pause"
 	ofTimeout   = "op-timeout"
 )
@@ -109,7 +110,7 @@ func ofLevel(name string) string { return "level " + name }
 // Dimensions returns the keys of Tried in the order in which a run draws them.
 func (m *Memory) Dimensions() []string {
 	order := []string{ofAim, ofTopology, ofNodes, ofWorkload, "",
-		ofThreshold, ofFault, ofTask, ofRate, ofClients, ofTurnover, ofPause, ofTimeout}
+		ofThreshold, ofFault, ofTask, ofRate, ofClients, ofShape, ofTurnover, ofPause, ofTimeout}
 	place := func(dimension string) int {
 		if i := slices.Index(order, dimension); i >= 0 {
 			return i

@@ -26,7 +26,7 @@ func namedFields(p plan.Plan, flags []string) []string {
 		"time-limit": p.TimeLimit != 0, ofTurnover: p.OpsPerKey != 0, ofPause: p.ClientPause != 0, "disk": p.Disk != "",
 		ofRate: p.Rate != usual.Rate, ofClients: p.Concurrency != usual.Concurrency, ofTimeout: p.OpTimeout != usual.OpTimeout,
 		"quiesce": p.Quiesce != usual.Quiesce, "boot-timeout": p.BootTimeout != usual.BootTimeout,
-		"check-timeout": p.CheckTimeout != usual.CheckTimeout,
+		"check-timeout": p.CheckTimeout != usual.CheckTimeout, ofShape: p.Transactions != "",
 	} {
 		var inFile *plan.Error
 		if isSet || slices.Contains(flags, field) || errors.As(p.LocateError(field, errors.ErrUnsupported), &inFile) {
