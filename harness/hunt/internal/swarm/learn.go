@@ -24,8 +24,8 @@ func (s *Swarm) Learn(r Run, result reports.Run, took time.Duration, violated, r
 		counted.Novel = 1
 	}
 	m.Total.add(counted)
-	inForce := wordsInForce(result.History)
-	hadNoEffect := func(p pick) bool { return (p.dimension == ofFault || p.dimension == ofTask) && !inForce[p.value] }
+	unproven := unprovenWords(result.History)
+	hadNoEffect := func(p pick) bool { return (p.dimension == ofFault || p.dimension == ofTask) && unproven[p.value] }
 	charged := counted
 	if repeats {
 		charged.Time *= 2
@@ -61,12 +61,13 @@ func (s *Swarm) Learn(r Run, result reports.Run, took time.Duration, violated, r
 // idleCharge is for how many more runs a fault or task pays if it had no effect.
 const idleCharge = 4
 
-// wordsInForce returns the kinds and the arguments of the faults that were proven.
-func wordsInForce(h *history.History) map[string]bool {
+// unprovenWords returns the kinds and the arguments that only such faults had as were never in force.
+func unprovenWords(h *history.History) map[string]bool {
 	words := map[string]bool{}
 	for _, w := range history.Windows(h) {
 		for word := range strings.FieldsFuncSeq(w.Fault, func(r rune) bool { return strings.ContainsRune(" :,=()+", r) }) {
-			words[word] = words[word] || w.Force() != history.NotProven
+			soFar, seen := words[word]
+			words[word] = (soFar || !seen) && w.Force() == history.NotProven
 		}
 	}
 	return words
