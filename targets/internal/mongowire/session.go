@@ -1,6 +1,7 @@
 package mongowire
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -21,6 +22,8 @@ const (
 	// A client that repeats commits gives up a connection after requestTimeout, and a commit after commitTimeout.
 	requestTimeout, commitTimeout = 2 * time.Second, 30 * time.Second
 	repeatEvery                   = 200 * time.Millisecond
+	// missedAfter is how long a client waits for an answer that it is going to lose.
+	missedAfter = 300 * time.Millisecond
 )
 
 // Levels returns the levels of a Session.
@@ -135,7 +138,7 @@ func (s *Session) sendCommit(ctx context.Context, conn *Conn, majority bool) err
 func (s *Session) commit(ctx context.Context) error {
 	err, what := s.sendCommit(ctx, s.conn, s.o.Levels[levelWrite] == "majority"), "commit"
 	if err == nil && s.wrote && s.number%2 == 0 && s.o.Levels[levelCommit] == loseAnswers {
-		err = errors.New("the client has dropped the answer")
+		err = cmp.Or(task.Sleep(ctx, missedAfter), errors.New("the client has dropped the answer"))
 	}
 	if s.repeats() && isOpen(err) {
 		err, what = s.repeatCommit(ctx, err), "repeated commit"

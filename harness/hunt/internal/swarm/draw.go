@@ -245,6 +245,8 @@ func (d *drawing) drawShape() {
 	model, weight := d.promiseAt(d.levels, nil).Model, 0.15
 	if guarantee.Implies(model, isolation.Serializable) {
 		weight = 2.5
+	} else if len(d.visit.topology.Roles) > 0 { // most of them span two servers
+		weight = 1
 	}
 	if d.choose(d.visit.aim.name+" "+model, ofShape, []option{{plan.Random, 1}, {plan.Crossed, weight}}) == plan.Crossed {
 		d.plan.Transactions = plan.Crossed

@@ -184,11 +184,7 @@ func (d *drawing) addDeaths(s *script, k nemesis.Kind) {
 		lead = time.Second
 		text = fmt.Sprintf("clients(all, way=out) + %v %s", lead, text)
 	}
-	if roles := d.visit.topology.Roles; way == plainly && len(roles) > 1 && slices.Contains(roles, victims) {
-		others := slices.DeleteFunc(slices.Clone(roles), func(role string) bool { return role == victims })
-		text = fmt.Sprintf("mix(%s, %s)", text, d.text(k, others[d.rng.IntN(len(others))]))
-	}
-	stopsAll := victims == "all" || victims == "majority"
+	roles, stopsAll := d.visit.topology.Roles, victims == "all" || victims == "majority"
 	switch spec := d.visit.topology.first.Spec("", nil); {
 	case d.visit.topology.isAlone(d.visit.cluster.Nodes):
 		s.recur(text, down/2, lead+pause, 6)
@@ -196,6 +192,10 @@ func (d *drawing) addDeaths(s *script, k nemesis.Kind) {
 		s.atEnd(text, down, lead)
 	case stopsAll || victims == "primary":
 		s.recur(text, down, lead+pause+restart+min(d.failoverAt(d.levels), 5*time.Second), 2)
+	case way == plainly && len(roles) > 1 && slices.Contains(roles, victims): // faults with the same interval take turns
+		for _, i := range d.rng.Perm(len(roles)) {
+			s.recur(d.text(k, roles[i]), down, pause, 2*len(roles))
+		}
 	default:
 		s.recur(text, down, lead+pause, 4)
 	}
