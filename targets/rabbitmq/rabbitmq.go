@@ -180,10 +180,10 @@ func (s *system) ask(ctx context.Context, node, method, path string, answer any)
 	return json.NewDecoder(resp.Body).Decode(answer)
 }
 
-// queueState is what the HTTP API tells about a queue or a stream. Old releases leave out Node.
+// queueState is what the HTTP API tells about a queue or a stream. Old releases leave out Node, and Online of streams.
 type queueState struct {
-	Name, Node, Leader string
-	Online             []string
+	Name, Type, Node, Leader string
+	Online                   []string
 }
 
 func (q queueState) leader() string { return cmp.Or(q.Node, q.Leader) }
@@ -247,7 +247,8 @@ func (s *system) checkNode(ctx context.Context, node string) error {
 		return fmt.Errorf("it knows %d queues and streams, want %d", len(queues), len(s.queues))
 	}
 	for _, q := range queues {
-		if len(q.Online) != len(members) {
+		untold := q.Type == "stream" && q.Online == nil
+		if !untold && len(q.Online) != len(members) {
 			return fmt.Errorf("of %s, only the replicas %v are online", q.Name, q.Online)
 		}
 	}
