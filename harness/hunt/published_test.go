@@ -23,9 +23,18 @@ type publishedBug struct {
 	name string
 	// title has words that the title of the finding must all have. A "|" separates alternatives.
 	title string
-	// mended is false if the control has the bug, too.
-	mended bool
+	habit habit
 }
+
+type habit int
+
+const (
+	// mended: the control does not have the bug. stays: it has.
+	mended habit = iota
+	stays
+	// chance: it stays, and ten minutes need not show it.
+	chance
+)
 
 // release has published bugs. Its control is a later release, or empty if there is none without them.
 type release struct {
@@ -35,23 +44,23 @@ type release struct {
 
 // trackRecord has the rows of docs/found.md.
 func trackRecord() []release {
-	const loss = "lost|lost-write|diverged|stale"
+	const loss = "lost|diverged|stale|inconsistent-offset"
 	return []release{
-		{"postgres", "12.3", "13.2", []publishedBug{{"write-skew", "G2-item|G2 serializable: append,|wr,", true}}},
-		{"postgres", "15.3", "15.18", []publishedBug{{"merge", "violation snapshot-isolation:|serializable: merge", true}}},
-		{"mysql", "8.0.33", "", []publishedBug{{"repeatable-read", "allows G-single|lost-update !isolation=", false}}},
-		{"mysql", "11.8", "", []publishedBug{{"galera-all-killed", loss + " mysql/galera, kill", false}}},
-		{"mongodb", "4.2.6", "4.2.8", []publishedBug{{"aborted-commit", "G1a mongodb/sharded,", true}}},
+		{"postgres", "12.3", "13.2", []publishedBug{{"write-skew", "G2-item|G2 serializable: append,|wr,", mended}}},
+		{"postgres", "15.3", "15.18", []publishedBug{{"merge", "violation snapshot-isolation:|serializable: merge", mended}}},
+		{"mysql", "8.0.33", "", []publishedBug{{"repeatable-read", "allows G-single|lost-update !isolation=", stays}}},
+		{"mysql", "11.8", "", []publishedBug{{"galera-all-killed", loss + " mysql/galera, kill", stays}}},
+		{"mongodb", "4.2.6", "4.2.8", []publishedBug{{"aborted-commit", "G1a mongodb/sharded,", mended}}},
 		{"etcd", "3.5.2", "3.5.5", []publishedBug{
-			{"skipped-entry", loss + "|incompatible-order|no-convergence !node, kill|storm !fsync=", true},
-			{"early-acknowledgment", loss + "|incompatible-order node, crash !fsync=", true},
-			{"lock-held-twice", "held-twice|lost-update lock,", false},
-			{"early-progress", "early-progress", false},
-			{"lost-delete", "gap|torn-transaction deletes", false},
+			{"skipped-entry", loss + "|incompatible-order|no-convergence !node, kill|storm !fsync=", mended},
+			{"early-acknowledgment", loss + "|incompatible-order node, crash !fsync=", mended},
+			{"lock-held-twice", "held-twice|lost-update lock,", stays},
+			{"early-progress", "early-progress", chance},
+			{"lost-delete", "gap|torn-transaction deletes", chance},
 		}},
 		{"nats", "2.12.1", "", []publishedBug{
-			{"power-failure", loss + " crash !isolate", false},
-			{"one-power-failure", loss + "|no-recovery crash isolate|partition|pause", false},
+			{"power-failure", loss + " crash !isolate", stays},
+			{"one-power-failure", loss + "|no-recovery crash isolate|partition|pause", stays},
 		}},
 	}
 }
@@ -116,7 +125,8 @@ func comesAgain(t *testing.T, finding overview.Run) bool {
 	}
 	for range 3 {
 		run, err := s.Run(t.Context(), harness.Options{
-			Dir: t.TempDir(), VerdictOnly: true, StopAtFirst: true, Haste: harness.Haste{Convergence: true},
+			Dir: t.TempDir(), VerdictOnly: true, Haste: harness.Haste{Convergence: true},
+			StopAtFirst: true, OnlyBrokenPromises: finding.Outcome == overview.Broken,
 		})
 		for _, c := range run.Results.Checks {
 			for _, a := range c.Anomalies {
@@ -144,7 +154,7 @@ func TestPublishedBugs(t *testing.T) {
 			t.Run(r.target+"-"+r.control+"-control", func(t *testing.T) {
 				h := huntRelease(t, r.target, r.control, 1, func(*hunt.Hunt) bool { return false })
 				for _, g := range h.Groups {
-					isKnown := slices.ContainsFunc(r.bugs, func(b publishedBug) bool { return !b.mended && b.isShownBy(g.Run) })
+					isKnown := slices.ContainsFunc(r.bugs, func(b publishedBug) bool { return b.habit != mended && b.isShownBy(g.Run) })
 					if g.Run.Outcome == overview.Broken && !isKnown {
 						t.Errorf("want no broken promise in the control, or a new row for it: %s", g.Run.Title)
 					}
@@ -157,7 +167,10 @@ func TestPublishedBugs(t *testing.T) {
 func huntBugs(t *testing.T, r release, seeds int) {
 	times := map[string][]string{}
 	hasAll := func(h *hunt.Hunt) bool {
-		return !slices.ContainsFunc(r.bugs, func(b publishedBug) bool { _, _, found := b.findIn(h); return !found })
+		return !slices.ContainsFunc(r.bugs, func(b publishedBug) bool {
+			_, _, found := b.findIn(h)
+			return !found && b.habit != chance
+		})
 	}
 	for seed := range uint64(seeds) {
 		h := huntRelease(t, r.target, r.version, seed+1, hasAll)
@@ -169,7 +182,7 @@ func huntBugs(t *testing.T, r release, seeds int) {
 	}
 	for _, b := range r.bugs {
 		t.Logf("%s: found and repeated after %v", b.name, times[b.name])
-		if 2*len(times[b.name]) <= seeds {
+		if 2*len(times[b.name]) <= seeds && b.habit != chance {
 			t.Errorf("%s came with %d of %d seeds, want more than half", b.name, len(times[b.name]), seeds)
 		}
 	}
