@@ -240,7 +240,8 @@ func (r *running) recordRun() (err error) {
 	info.Injected = append([]string{}, r.nemesis.Injected()...) // nil would mean that they are unknown
 	recordValidPromise(&info, r.Experiment, r.system, r.faults.windows())
 	r.finishHealth(info, out)
-	r.reusable = len(out.Problems) == 0 && !out.Ill && !r.leavesTraces(info.Injected) && withdrawalReason(r.system) == ""
+	isIll := out.Ill || info.Health.Vanished != "" || info.Health.Disagreement != ""
+	r.reusable = len(out.Problems) == 0 && !isIll && !r.leavesTraces(info.Injected) && withdrawalReason(r.system) == ""
 	if r.MeasureMemory {
 		info.Memory = measureMemory(r.ctx, r.system.Cluster())
 	}

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"context"
 	"strings"
 	"time"
 
@@ -29,12 +30,25 @@ func (r *running) describeHealth(boot time.Duration) *plan.Health {
 	return h
 }
 
+// comparer is a system whose replicas can tell how far they are. That shows damage which no read of the workload has met.
+type comparer interface {
+	// CompareReplicas returns "" unless it is certain that they differ for good.
+	CompareReplicas(context.Context) string
+}
+
+const compareTimeout = 3 * time.Second
+
 // finishHealth adds what is known at the end of the history.
 func (r *running) finishHealth(info plan.Info, out record.Outcome) {
 	h, recovery := info.Health, r.recovery()
 	h.NotReady, h.Compared = r.Plan.Endpoint.Mask(out.NotReady), out.Compared
 	if s, tells := r.system.(interface{ Vanished() string }); tells {
 		h.Vanished = s.Vanished()
+	}
+	if s, tells := r.system.(comparer); tells && out.NotReady == "" {
+		limit, cancel := context.WithTimeout(r.ctx, compareTimeout)
+		defer cancel()
+		h.Disagreement = s.CompareReplicas(limit)
 	}
 	if why := withdrawalReason(r.system); why != "" {
 		h.Disturbed = "capstan has acted as an operator: " + why

@@ -20,6 +20,8 @@ type Health struct {
 	NotReady string `json:"not_ready,omitempty"`
 	// Vanished names an object that capstan had created before the run, like a stream, and that the system has lost.
 	Vanished string `json:"vanished,omitempty"`
+	// Disagreement says how replicas differ, by their own account, although they have applied the same log.
+	Disagreement string `json:"disagreement,omitempty"`
 	// Compared is true if the final reads were repeated for as long as they differed.
 	Compared bool `json:"compared,omitempty"`
 	// Operator says why the manual asks for an operator after the faults of this run.

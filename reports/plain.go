@@ -16,7 +16,7 @@ var meanings = map[string]string{
 	"stale":               "A client did not see a write that had already been acknowledged.",
 	"diverged":            "A node lacks a write at the end, although other nodes have it.",
 	"vanished":            "A stream or a like object is gone, although nobody has deleted it.",
-	"no-convergence":      "Two nodes keep returning different values, although nobody writes.",
+	"no-convergence":      "Two nodes stay different, although nobody writes.",
 	"no-recovery":         "Calls stay without answers, although no fault is left.",
 	"server-ended":        "A server ended although nobody had asked it to.",
 	"nonmonotonic":        "A client saw the state go back in time.",

@@ -123,9 +123,8 @@ func (h *Hunt) load() error {
 	if err := cmp.Or(err, h.checkFolder()); err != nil {
 		return err
 	}
-	drawsOthers := earlier.Swarm != nil && (now.Swarm == nil || !slices.Equal(earlier.Swarm.Named, now.Swarm.Named))
-	if drawsOthers || storedplan.Meaning(h.catalog, []byte(h.Plan)) != storedplan.Meaning(h.catalog, []byte(now.Plan)) {
-		return fmt.Errorf("%s holds a hunt with another plan; choose another folder", h.dir)
+	if how := h.differenceTo(now); how != "" {
+		return fmt.Errorf("%s holds a hunt with another plan: %s; choose another folder", h.dir, how)
 	}
 	if earlier.Swarm == nil {
 		h.swarm = nil
@@ -133,6 +132,28 @@ func (h *Hunt) load() error {
 		h.swarm.Resume(earlier.Swarm)
 	}
 	return nil
+}
+
+// differenceTo names what the earlier hunt had and a new one lacks, or the reverse. It is empty if they are the same hunt.
+func (h *Hunt) differenceTo(now savedState) string {
+	lines := func(s savedState) []string { return strings.Split(storedplan.Meaning(h.catalog, []byte(s.Plan)), "\n") }
+	before, after := lines(h.savedState), lines(now)
+	if h.Swarm != nil && now.Swarm == nil {
+		return "it draws what its plan leaves open"
+	}
+	if h.Swarm != nil {
+		before, after = append(before, h.Swarm.Named...), append(after, now.Swarm.Named...)
+	}
+	if i := slices.IndexFunc(before, func(line string) bool { return !slices.Contains(after, line) }); i >= 0 {
+		return fmt.Sprintf("only the earlier one names %q", strings.TrimSpace(before[i]))
+	}
+	if i := slices.IndexFunc(after, func(line string) bool { return !slices.Contains(before, line) }); i >= 0 {
+		return fmt.Sprintf("only the new one names %q", strings.TrimSpace(after[i]))
+	}
+	if !slices.Equal(before, after) {
+		return "its faults are in another order"
+	}
+	return ""
 }
 
 // checkFolder returns an error if the hunt would replace a file of somebody else.

@@ -60,7 +60,7 @@ func compact(ctx context.Context, c *session) (string, error) {
 	_, err = c.kv.Compact(ctx, revision, clientv3.WithCompactPhysical())
 	switch {
 	case errors.Is(err, rpctypes.ErrCompacted):
-		return fmt.Sprintf("revision %d was compacted already", revision), nil
+		return "", fmt.Errorf("nothing to do: revision %d was compacted already", revision)
 	case err != nil:
 		return "", fmt.Errorf("compact at revision %d: %w", revision, err)
 	}

@@ -39,7 +39,7 @@ func Check(r Run) (results []checker.Result) {
 		w.Add(e)
 	}
 	c := check{Run: r, watch: w, windows: history.Windows(r.History), kinds: faultkinds.NewSet(r.Kinds)}
-	for _, result := range []checker.Result{c.servers(), c.objects(), c.recovery(), c.agreement()} {
+	for _, result := range []checker.Result{c.servers(), c.objects(), c.states(), c.recovery(), c.agreement()} {
 		if result.Verdict != checker.Valid {
 			results = append(results, result)
 		}
@@ -64,13 +64,29 @@ func (c check) objects() checker.Result {
 	if gone == "" || c.lastingFault() != "" {
 		return checker.Result{}
 	}
-	witness := checker.Anomaly{Kind: "vanished", Events: []int{}, Text: "Before the run, all replicas had " + gone +
-		". Nobody has deleted it, but after the heal the system kept answering that it does not exist."}
+	witness := c.afterAllFaults("vanished", "Before the run, all replicas had "+gone+
+		". Nobody has deleted it, but after the heal the system kept answering that it does not exist.")
+	return checker.Result{Name: "objects", Verdict: checker.Invalid, Reason: "the system has lost " + gone, Anomalies: witness}
+}
+
+// states finds replicas that have made different states of the same log.
+func (c check) states() checker.Result {
+	how := c.Info.Health.Disagreement
+	if how == "" || c.lastingFault() != "" {
+		return checker.Result{}
+	}
+	witness := c.afterAllFaults("no-convergence", "After the heal, "+how+". So one has left out an entry, or has applied one twice.")
+	return checker.Result{Name: "states", Verdict: checker.Invalid, Reason: "the replicas differ for good", Anomalies: witness}
+}
+
+// afterAllFaults returns a witness that no operation of a client is part of.
+func (c check) afterAllFaults(kind, text string) []checker.Anomaly {
+	witness := checker.Anomaly{Kind: kind, Events: []int{}, Text: text}
 	for _, w := range c.windows {
 		witness.Events = append(witness.Events, w.Events...)
 	}
-	reason := "the system has lost " + gone
-	return checker.Result{Name: "objects", Verdict: checker.Invalid, Reason: reason, Anomalies: []checker.Anomaly{witness}}
+	slices.Sort(witness.Events)
+	return []checker.Anomaly{witness}
 }
 
 // lastingFault names a fault after which no manual promises that a system gets well by itself, or is empty.

@@ -182,6 +182,14 @@ func TestFindings(t *testing.T) {
 			s.fault(1, 2, "disk-damage", "n1")
 			s.Info.Health.Vanished = "stream a"
 		}},
+		{"members that kills have set apart", "invalid states", "differ for good", func(s *story) {
+			s.fault(1, 2, "kill", "n1")
+			s.Info.Health.Disagreement = "n1 is at revision 4, and n2 at 5"
+		}},
+		{"members that damage has set apart", "", "", func(s *story) {
+			s.fault(1, 2, "disk-damage", "n1")
+			s.Info.Health.Disagreement = "n1 is at revision 4, and n2 at 5"
+		}},
 
 		{"a replica that never catches up", agreement, "differ for good", func(s *story) { s.lagging(70) }},
 		{"a replica that catches up late", "", "", func(s *story) { s.lagging(70); s.each(81, 82, nodes, answered("read", "[1,2]")) }},

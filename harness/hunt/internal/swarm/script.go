@@ -96,9 +96,9 @@ func (d *drawing) addSecond(s *script) {
 }
 
 func (d *drawing) addMaintenance(s *script) {
-	chance := 0.3
-	if d.plan.Workload == "watch" { // it reads the history that maintenance removes
-		chance = 0.7
+	chance, isDeadly := 0.3, s.threat == serverDeaths || s.threat == powerFailures
+	if d.plan.Workload == "watch" || isDeadly && d.visit.runs > 0 { // watches read the history that maintenance removes
+		chance = 0.6
 	}
 	for _, k := range kindsWith(d.kinds(), maintenance) {
 		for range 2 {
@@ -106,7 +106,13 @@ func (d *drawing) addMaintenance(s *script) {
 				break
 			}
 			d.note(ofFault, k.Name)
-			s.always = append(s.always, plan.Fault{Name: d.text(k, d.chooseVictims(k))})
+			var name string
+			if isDeadly { // a death shall often come in the middle of a task
+				name = fmt.Sprintf("%s(%s, of=all, every=20ms)", k.Name, d.choose(d.scope(), ofTask, evenly(d.visit.topology.Maintenance)))
+			} else {
+				name = d.text(k, d.chooseVictims(k))
+			}
+			s.always = append(s.always, plan.Fault{Name: name})
 		}
 	}
 }
