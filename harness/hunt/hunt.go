@@ -194,7 +194,7 @@ func (h *Hunt) hasteFor(s swarm.Run, claim string) harness.Haste {
 		Convergence: s.MayBreak || isKnown("no-convergence") || guarantee.IsFresh(claim), // a stale final read is a violation already
 	}
 	// Only silence is a finding, and the run waits for that by itself.
-	haste.Readiness = haste.Recovery || slices.Contains(h.Swarm.Unready, s.Plan.Target)
+	haste.Readiness = haste.Recovery || s.Edge || slices.Contains(h.Swarm.Unready, s.Plan.Target)
 	if !slices.Contains(h.Swarm.Named, "check-timeout") {
 		haste.Check = checkTime
 	}

@@ -62,7 +62,7 @@ func anything() aim {
 // Where the manual ends a promise, one run shows what that costs. See edge.
 func edges() aim {
 	a := deaths()
-	a.name, a.workloads = "edges", map[string]float64{"set": 3, "log": 2, "queue": 1}
+	a.name, a.workloads = "edges", map[string]float64{"set": 30, "log": 10, "queue": 1}
 	return a
 }
 

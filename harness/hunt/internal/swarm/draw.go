@@ -171,7 +171,11 @@ func (d *drawing) drawWorkload() bool {
 			options = append(options, option{w.Name(), weight})
 		}
 	}
-	d.plan.Workload = d.choose(a.name, ofWorkload, options)
+	scope := a.name
+	if e := d.visit.edge; e != nil { // each edge has few runs, so it begins with the workload that sees most
+		scope = e.name
+	}
+	d.plan.Workload = d.choose(scope, ofWorkload, options)
 	i := slices.IndexFunc(t.workloads, func(w workloads.Workload) bool { return w.Name() == d.plan.Workload })
 	if i >= 0 {
 		d.workload = t.workloads[i]
@@ -217,6 +221,9 @@ func (d *drawing) drawLoad() {
 	isSimulated := !d.hasContainers() && !d.visit.topology.isBorrowed()
 	if isSimulated || p.Workload == "queue" { // at full speed, the checks or the last drain would take longer than the load
 		rates = []option{{"200", 2}, {"1000", 1}}
+	}
+	if e := d.visit.edge; e != nil && e.together { // a node that is far behind gets a snapshot, which heals its state
+		rates = []option{{"100", 1}}
 	}
 	field(ofRate, rates, func(v string) { p.Rate, _ = strconv.ParseFloat(v, 64) })
 	field(ofClients, []option{{"10", 3}, {"20", 3}, {"4", 1}, {"50", 1.5}}, func(v string) {
