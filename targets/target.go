@@ -132,6 +132,8 @@ type Level struct {
 	OfVersion func(version string) string
 	// Parts, if set, makes the value a set: none or some of these words, joined by "+". Values is empty then.
 	Parts []string
+	// Families, if set, divides Parts into those that compete with each other, like the ways to read.
+	Families [][]string
 	// Workload is the only workload on which the Parts act. If it is empty, they act on transactions.
 	Workload string
 	// OfClients is true if only the clients and their data depend on the level, see Tunable.

@@ -109,13 +109,15 @@ func (f Forms) Level() targets.Level {
 		Name: LevelForms, OfClients: true,
 		Doc: "the ways in which transactions read, write and wait; each statement takes one of them",
 	}
+	var reads, writes []string
 	for _, r := range f.Reads {
-		l.Parts = append(l.Parts, r.Name)
+		reads = append(reads, r.Name)
 	}
 	for _, w := range f.Writes {
-		l.Parts = append(l.Parts, w.Name)
+		writes = append(writes, w.Name)
 	}
-	l.Parts = append(l.Parts, savepoint, rolledBack, retry, pause, longPause, autocommit, newTables)
+	l.Families = [][]string{reads, writes, {savepoint, rolledBack, retry, pause, longPause, autocommit, newTables}}
+	l.Parts = slices.Concat(l.Families...)
 	return l
 }
 

@@ -73,11 +73,17 @@ func ownFaults() aim {
 	return a
 }
 
+// firstRound is about the number of runs after which each form of statements has met the two strongest promises.
+const firstRound = 24
+
 // chooseAim returns false if there is nothing left that could start.
 func (d *drawing) chooseAim() (aim, bool) {
-	all, weights := []aim{contention(), deaths(), separation(), edges(), anything()}, []float64{16, 50, 20, 30, 6}
+	all, weights := []aim{contention(), deaths(), separation(), edges(), anything()}, []float64{16, 50, 20, 45, 6}
 	if slices.ContainsFunc(d.topologies, (*topology).hasParts) { // there is much more to try
 		weights[0] = 95
+		if d.memory.tried(ofAim, all[0].name).Runs < firstRound {
+			weights[0] *= 2.5
+		}
 	}
 	if d.isNamed("faults") && len(d.base.Faults) > 0 {
 		all, weights = []aim{ownFaults()}, []float64{1}
@@ -87,7 +93,7 @@ func (d *drawing) chooseAim() (aim, bool) {
 	var options []option
 	for i, a := range all {
 		if a.name == edges().name && !d.hasSharpEdge() {
-			weights[i] /= 8
+			weights[i] /= 12
 		}
 		if slices.ContainsFunc(d.topologies, func(t *topology) bool { return d.suits(t, a) }) {
 			options = append(options, option{a.name, weights[i]})

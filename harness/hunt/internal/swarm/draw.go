@@ -286,6 +286,9 @@ func (d *drawing) fitTimes(s script) {
 			}
 			p.TimeLimit = max(p.TimeLimit, repaid)
 		}
+		if v.aim.prefersSpeed && v.topology.hasParts() { // more runs try more forms
+			p.TimeLimit = max(shortest*3/4, s.least)
+		}
 		if d.memory.Total.Time > 10*time.Minute && d.chance(0.1) { // some bugs need time, or much data
 			p.TimeLimit *= 4
 		}

@@ -179,15 +179,24 @@ func (d *drawing) drawClientLevels() {
 	}
 }
 
-// chooseParts takes a few parts. Each promise has its own deck, so that each part soon meets each promise.
+// chooseParts takes a few parts of each family. Each promise has its own deck, so that each part soon meets each promise.
 func (d *drawing) chooseParts(l targets.Level) (parts []string) {
-	scope, left := d.plan.Workload+" "+d.promiseAt(d.levels, nil).Model, slices.Clone(l.Parts)
-	for range 2 + d.rng.IntN(max(3, len(l.Parts)/5)) {
-		part := d.choose(scope, ofLevel(l.Name), evenly(left))
-		if part == "" {
-			break
+	scope, families := d.plan.Workload+" "+d.promiseAt(d.levels, nil).Model, l.Families
+	if families == nil {
+		families = [][]string{l.Parts}
+	}
+	for _, family := range families {
+		left, n := slices.Clone(family), min(3, len(family)/4)+d.rng.IntN(2)
+		if len(families) == 1 {
+			n = 2 + d.rng.IntN(3)
 		}
-		parts, left = append(parts, part), slices.DeleteFunc(left, func(p string) bool { return p == part })
+		for range n {
+			part := d.choose(scope, ofLevel(l.Name), evenly(left))
+			if part == "" {
+				break
+			}
+			parts, left = append(parts, part), slices.DeleteFunc(left, func(p string) bool { return p == part })
+		}
 	}
 	slices.Sort(parts)
 	return parts
