@@ -77,7 +77,7 @@ func (d *drawing) drawFaults() (s script) {
 	if k, found := d.chooseKind(d.scope(), a.threats...); found {
 		s.threat = threatOf(k)
 		d.addFault(&s, k, true)
-		if d.chance(0.25) {
+		if d.visit.runs > 0 && d.chance(0.35) { // a second fault takes load away, so each cluster first gets one alone
 			d.addSecond(&s)
 		}
 	} else if d.offers(breakpoint) && d.chance(0.15) { // it widens the window of a race
