@@ -49,12 +49,16 @@ func trackRecord() []release {
 		{"postgres", "12.3", "13.2", []publishedBug{{"write-skew", "G2-item|G2 serializable: append,|wr,", mended}}},
 		{"postgres", "15.3", "15.18", []publishedBug{{"merge", "violation snapshot-isolation:|serializable: merge", mended}}},
 		{"mysql", "8.0.33", "", []publishedBug{{"repeatable-read", "allows G-single|lost-update !isolation=", stays}}},
-		{"mysql", "11.8", "", []publishedBug{{"galera-all-killed", loss + " mysql/galera, kill", stays}}},
+		{"mysql", "11.8", "", []publishedBug{
+			{"galera-all-killed", loss + " mysql/galera, kill", stays},
+			{"rebuilt-table", "violation snapshot-isolation: maintain", chance},
+		}},
 		{"mongodb", "4.2.6", "4.2.8", []publishedBug{{"aborted-commit", "G1a mongodb/sharded,", mended}}},
 		{"etcd", "3.5.2", "3.5.5", []publishedBug{
-			{"skipped-entry", loss + "|incompatible-order|no-convergence !node, kill|storm !fsync=", mended},
+			{"skipped-entry", loss + "|incompatible-order|no-convergence !node, kill|storm !fsync= !maintain", mended},
 			{"early-acknowledgment", loss + "|incompatible-order node, crash !fsync=", mended},
 			{"lock-held-twice", "held-twice|lost-update lock,", stays},
+			{"death-in-defragmentation", "no-convergence|duplicate kill|crash maintain", chance},
 			{"early-progress", "early-progress", chance},
 			{"lost-delete", "gap|torn-transaction deletes", chance},
 		}},
