@@ -71,7 +71,9 @@ func (h *Hunt) shrinkGroup(ctx context.Context, i int) error {
 	}
 	g.Open = h.Each.Stop.Err() != nil
 	g.Shrunk = err == nil && !g.Open
-	if r.Run.History != nil {
+	if r.Run.History != nil && r.Run.Results.Verdict != checker.Invalid { // an interruption has ended its check
+		_ = output.RemoveRun(string(r.Run.Dir)) // the next search has the same folder
+	} else if r.Run.History != nil {
 		if err := output.RemoveRun(g.Run.Dir); err != nil {
 			return err
 		}

@@ -138,11 +138,12 @@ func (h *Hunt) load() error {
 func (h *Hunt) differenceTo(now savedState) string {
 	lines := func(s savedState) []string { return strings.Split(storedplan.Meaning(h.catalog, []byte(s.Plan)), "\n") }
 	before, after := lines(h.savedState), lines(now)
-	if h.Swarm != nil && now.Swarm == nil {
+	switch {
+	case h.Swarm == nil:
+	case now.Swarm == nil:
 		return "it draws what its plan leaves open"
-	}
-	if h.Swarm != nil {
-		before, after = append(before, h.Swarm.Named...), append(after, now.Swarm.Named...)
+	case !slices.Equal(h.Swarm.Named, now.Swarm.Named): // the plans have defaults for what is drawn
+		before, after = h.Swarm.Named, now.Swarm.Named
 	}
 	if i := slices.IndexFunc(before, func(line string) bool { return !slices.Contains(after, line) }); i >= 0 {
 		return fmt.Sprintf("only the earlier one names %q", strings.TrimSpace(before[i]))

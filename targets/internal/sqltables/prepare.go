@@ -14,14 +14,16 @@ import (
 var errOtherPlan = errors.New("the server takes another plan")
 
 // PrepareForms gives the empty tables of a run the indexes for its forms, and tries each form. If the server
-// lacks one, the error is a *targets.LacksError with all forms that it lacks, and the tables are of no more use.
+// lacks one, the error is a *targets.LacksError with the forms that have failed, and the tables are of no more use.
 func (c *Client) PrepareForms(ctx context.Context) error {
 	all := c.dialect.Forms.Level().Parts
 	lacking, why, err := c.tryForms(ctx, slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !c.has(name) }))
 	if err != nil || lacking == nil {
 		return err
 	}
-	others, _, _ := c.tryForms(ctx, slices.DeleteFunc(all, c.has)) // they only save further attempts
+	// The other forms only save further attempts. Reads are left out, because all their indexes together would change the plans.
+	isSettled := func(name string) bool { return c.has(name) || len(c.dialect.Forms.only([]string{name}).Reads) > 0 }
+	others, _, _ := c.tryForms(ctx, slices.DeleteFunc(all, isSettled))
 	return &targets.LacksError{
 		Field: "level." + LevelForms, Values: append(lacking, others...), Why: fmt.Sprintf("a trial of %s has failed: %v", lacking[0], why),
 	}
