@@ -72,11 +72,11 @@ func TestARolledBackWriteIsRepeatedUnlessReadsAreDirty(t *testing.T) {
 	}
 }
 
-func TestAnotherPlanNamesAllFormsThatTheServerLacks(t *testing.T) {
+func TestAnotherPlanBlamesOnlyTheReadsOfTheRun(t *testing.T) {
 	s := &script{rows: map[string][][]string{"explain": {{"Seq Scan"}}}}
 	err := s.withForms(map[string]string{"forms": "hash+upsert"}).PrepareForms(t.Context())
 	var lacks *targets.LacksError
-	if !errors.As(err, &lacks) || lacks.Field != "level.forms" || !slices.Equal(lacks.Values, []string{"hash", "gin"}) {
-		t.Errorf("got %v, want that the server lacks hash and gin", err)
+	if !errors.As(err, &lacks) || lacks.Field != "level.forms" || !slices.Equal(lacks.Values, []string{"hash"}) {
+		t.Errorf("got %v, want that the server lacks hash, and no word about gin", err)
 	}
 }
