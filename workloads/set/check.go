@@ -22,6 +22,8 @@ type Options struct {
 	// acknowledged before the read began. If Linearizable is false, the check
 	// only counts stale reads.
 	Linearizable bool
+	// Regular weakens Linearizable: until its add is acknowledged, an element may come and go.
+	Regular bool
 	// Duplicates allows that a read has an element several times.
 	Duplicates bool
 }
@@ -393,7 +395,7 @@ func (c *check) judgeMissing(e *element, r *call, begin moment) {
 	if e.add == nil || e.add.Outcome == history.Fail {
 		return // a phantom, which is reported separately
 	}
-	again := e.ever && begin.Before(e.seen)
+	again, owed := e.ever && begin.Before(e.seen), c.isOwed(e, begin)
 	switch fate := c.end.FateOf(int(e.held), again); {
 	case e.behind != nil && (fate == finalread.Stale || e.certain && fate == finalread.PossiblyLost):
 		c.stale = append(c.stale, r.Start-e.known.At)
@@ -406,12 +408,12 @@ func (c *check) judgeMissing(e *element, r *call, begin moment) {
 		} else {
 			text += "when another node was read last"
 		}
-		if c.o.Linearizable {
+		if owed {
 			c.addAnomaly("stale", text, e.add, r)
 		} else {
 			c.d.Found["stale"]++
 		}
-	case fate == finalread.PossiblyLost && !c.o.Linearizable:
+	case fate == finalread.PossiblyLost && !owed:
 		c.d.Found["possibly-lost"]++
 		if c.possible == "" {
 			c.possible = fmt.Sprintf("element %s, %s, is in no final read, but %s was not read then",
@@ -425,9 +427,14 @@ func (c *check) judgeMissing(e *element, r *call, begin moment) {
 			c.onlyRead++
 		}
 		c.addAnomaly("lost", fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s, and from all later ones", e.text, e.explainKnown(), describeProcess(r), humanize.Time(r.Start)), e.add, r)
-	case c.o.Linearizable:
+	case owed:
 		c.addAnomaly("stale", fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s", e.text, e.explainKnown(), describeProcess(r), humanize.Time(r.Start)), e.add, r)
 	}
+}
+
+// isOwed returns true if a read that began at some moment must have a known element.
+func (c *check) isOwed(e *element, begin moment) bool {
+	return c.o.Linearizable && (!c.o.Regular || e.add.Outcome == history.OK && endedAt(e.add).Before(begin))
 }
 
 // describeStaleNodes lists the nodes whose final read lacked elements that the

@@ -35,7 +35,7 @@ func Workloads(p plan.Plan, claim string) []workloads.Workload {
 	fresh := guarantee.IsFresh(claim)
 	return []workloads.Workload{
 		register.New(claim, linear.Options{Timeout: p.CheckTimeout, Memory: p.CheckMemory}),
-		set.New(set.Options{Linearizable: fresh}),
+		set.New(set.Options{Linearizable: fresh, Regular: claim == guarantee.Regular}),
 		counter.New(counter.Options{Linearizable: fresh}),
 		lock.New(lock.Options{Pause: p.ClientPause, Fenced: lock.Fenced(p.Level)}),
 		bank.New(),

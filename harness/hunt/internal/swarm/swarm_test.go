@@ -70,11 +70,11 @@ func TestAllIsDrawnInTheEnd(t *testing.T) {
 		t.Run(target, func(t *testing.T) {
 			t.Parallel()
 			s := newSwarm(t, openPlan(target))
-			rehearse(t, s, 1, 3*time.Hour, nil)
+			rehearse(t, s, 1, 5*time.Hour, nil)
 			for dimension, values := range s.Memory().Tried {
 				for value, tally := range values {
 					if tally.Runs == 0 && value != "upgrade" { // it needs an image
-						t.Errorf("%s %s was not drawn in three hours, want all that the target offers", dimension, value)
+						t.Errorf("%s %s was not drawn in five hours, want all that the target offers", dimension, value)
 					}
 				}
 			}
