@@ -59,8 +59,8 @@ func trackRecord() []release {
 			{"early-acknowledgment", loss + "|incompatible-order node, crash !fsync=", mended},
 			{"lock-held-twice", "held-twice|lost-update lock,", stays},
 			{"death-in-defragmentation", "no-convergence|duplicate kill|crash maintain", chance},
-			{"early-progress", "early-progress", chance},
-			{"lost-delete", "gap|torn-transaction deletes", chance},
+			{"early-progress", "early-progress", stays},
+			{"lost-delete", "gap|torn-transaction deletes", stays},
 		}},
 		{"nats", "2.12.1", "", []publishedBug{
 			{"power-failure", loss + " crash !isolate", stays},

@@ -10,7 +10,7 @@ import (
 	"github.com/capstan-dev/capstan/targets/internal/cqlclient"
 )
 
-// refusesProtocol matches text, because the driver keeps no type of the error.
+// refusesProtocol matches the error of a server that lacks our version of the protocol. The driver gives it only as text.
 var refusesProtocol = regexp.MustCompile(`(?i)(unsupported|beta version of the) protocol|unexpected protocol version`)
 
 func (s *system) connect(ctx context.Context, node string) (*cqlclient.Session, error) {

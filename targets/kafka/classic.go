@@ -80,7 +80,7 @@ func (c *conn) join(ctx context.Context) error {
 	return nil
 }
 
-// assign deals the partitions to the members, whom only the leader of the group is told.
+// assign deals the partitions to the members. Only the leader of the group gets a list of them.
 func (c *conn) assign(members []kmsg.JoinGroupResponseMember) (all []kmsg.SyncGroupRequestGroupAssignment) {
 	for i, m := range members {
 		t := kmsg.ConsumerMemberAssignmentTopic{Topic: c.topic}

@@ -14,7 +14,7 @@ import (
 // rebalanceTime is how long the server may take to move a first leader.
 const rebalanceTime = 5 * time.Second
 
-// rebalance spreads the leaders of the queues over the nodes. The server does so after its answer, and tells no result.
+// rebalance spreads the leaders of the queues over the nodes. The server answers before it begins, so rebalance waits for a move.
 func (s *system) rebalance(ctx context.Context, node string) (proof string, err error) {
 	before, err := s.leaders(ctx, node)
 	if err != nil {

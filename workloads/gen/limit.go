@@ -60,7 +60,7 @@ type processLimit struct {
 	Source
 	n    int
 	seen map[int]bool
-	// all and processes are those of the last view that was counted.
+	// all and processes are copies from the last view. If the next view has the same, Next need not count again.
 	all, processes []int
 }
 

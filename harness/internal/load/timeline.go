@@ -22,8 +22,8 @@ type Timeline struct {
 	Faults atomic.Int32
 	// Invoked, Infos and OKs count the events of clients.
 	Invoked, Infos, OKs atomic.Int64
-	// JudgeUpTo, unless it is 0, is a number of calls a second. When the clients get faster, the
-	// judge gets no more events, because it would take their time.
+	// JudgeUpTo is the rate of calls above which the early judge stops, so that the clients keep
+	// the processors. 0 means no limit.
 	JudgeUpTo float64
 
 	journal history.Recorder

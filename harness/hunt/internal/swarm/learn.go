@@ -58,10 +58,10 @@ func (s *Swarm) Learn(r Run, result reports.Run, took time.Duration, violated, r
 	v.runs, v.spent, v.cluster.Disk = v.runs+1, v.spent+took, r.Plan.Disk
 }
 
-// idleCharge is for how many more runs a fault or task pays if it had no effect.
+// A fault or task that had no effect is charged idleCharge further runs, so that it is drawn less.
 const idleCharge = 4
 
-// unprovenWords returns the kinds and the arguments that only such faults had as were never in force.
+// unprovenWords maps each kind and argument of a fault to true if no fault with it was in force.
 func unprovenWords(h *history.History) map[string]bool {
 	words := map[string]bool{}
 	for _, w := range history.Windows(h) {

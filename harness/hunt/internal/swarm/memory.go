@@ -21,7 +21,7 @@ type Memory struct {
 	// Boots has the usual time for the start of each topology. Idle has the usual time in which a run sends no load.
 	Boots map[string]time.Duration `json:"boots_ns"`
 	Idle  map[string]time.Duration `json:"idle_ns"`
-	// Unready lists the topologies that once did not become ready after a heal, however long the run waited.
+	// Unready lists the topologies that have failed to become ready after a heal. Later runs do not wait long for them.
 	Unready []string `json:"unready,omitempty"`
 	// Seen has the hashes of all kinds of lines in logs, errors and other signs so far.
 	Seen map[uint32]bool `json:"seen"`
