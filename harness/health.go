@@ -32,8 +32,8 @@ func (r *running) describeHealth(boot time.Duration) *plan.Health {
 
 // comparer is a system whose replicas can tell how far they are. That shows damage which no read of the workload has met.
 type comparer interface {
-	// CompareReplicas returns "" unless it is certain that they differ for good.
-	CompareReplicas(context.Context) string
+	// CompareReplicas says how they differ for good, or returns "" if they agree. An error means that neither is known.
+	CompareReplicas(context.Context) (difference string, err error)
 }
 
 const compareTimeout = 3 * time.Second
@@ -48,7 +48,11 @@ func (r *running) finishHealth(info plan.Info, out record.Outcome) {
 	if s, tells := r.system.(comparer); tells && out.NotReady == "" {
 		limit, cancel := context.WithTimeout(r.ctx, compareTimeout)
 		defer cancel()
-		h.Disagreement = s.CompareReplicas(limit)
+		difference, err := s.CompareReplicas(limit)
+		if err != nil && r.ctx.Err() == nil {
+			r.warn("the replicas were not compared, so the verdict is only about what clients saw: %v", err)
+		}
+		h.Disagreement = difference
 	}
 	if why := withdrawalReason(r.system); why != "" {
 		h.Disturbed = "capstan has acted as an operator: " + why

@@ -45,7 +45,7 @@ its folder. 'capstan report DIR DIR...' joins hunts with different seeds on one 
 				return usage("want no negative --for or --runs")
 			}
 			dir = cmp.Or(dir, filepath.Join("runs", time.Now().UTC().Format("20060102T150405.000")+"-hunt"))
-			h, err := openHunt(cmd, args, &f, dir)
+			h, err := a.openHunt(cmd, args, &f, dir)
 			if err != nil {
 				return err
 			}
@@ -71,7 +71,7 @@ its folder. 'capstan report DIR DIR...' joins hunts with different seeds on one 
 }
 
 // openHunt begins or continues the hunt that the command line describes.
-func openHunt(cmd *cobra.Command, args []string, f *planFlags, dir string) (*hunt.Hunt, error) {
+func (a *app) openHunt(cmd *cobra.Command, args []string, f *planFlags, dir string) (*hunt.Hunt, error) {
 	p, err := f.unresolvedPlan(cmd, args)
 	if err != nil {
 		return nil, err
@@ -85,6 +85,9 @@ func openHunt(cmd *cobra.Command, args []string, f *planFlags, dir string) (*hun
 	var failed *harness.Error
 	if errors.As(err, &failed) && failed.Cause == harness.BadPlan {
 		return nil, planCode(failed.Err)
+	}
+	if err == nil && p.Workload != "" {
+		a.warnOfIdleFields(h.First())
 	}
 	return h, withRunCode(err)
 }

@@ -72,12 +72,7 @@ system.`,
 			if keep && inSim(cell{Experiment: s}) {
 				return usage("--keep is for clusters in containers, and %s only exists during the run", s.Plan.Target)
 			}
-			if s.Plan.ClientPause > 0 && s.Plan.Workload != "lock" {
-				fmt.Fprintf(a.err, "warning: the client pause has no effect on workload %s, only on lock\n", s.Plan.Workload)
-			}
-			if _, can := s.Workload.(workloads.Crossable); s.Plan.Transactions == plan.Crossed && !can {
-				fmt.Fprintf(a.err, "warning: workload %s has no crossed transactions, only append and wr\n", s.Plan.Workload)
-			}
+			a.warnOfIdleFields(s)
 			return a.run(s, o, printer{asJSON, verbose, fail})
 		},
 	}
@@ -90,6 +85,16 @@ system.`,
 	cmd.Flags().BoolVar(&first, "stop-at-first", false, "end the run at the first violation that --fail-on counts (workloads register, append, wr, write-skew and lock; others run to their end)")
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "print all checks and figures, not only the most important ones")
 	return cmd
+}
+
+// warnOfIdleFields names the fields of a plan that its workload ignores.
+func (a *app) warnOfIdleFields(s harness.Experiment) {
+	if s.Plan.ClientPause > 0 && s.Plan.Workload != "lock" {
+		fmt.Fprintf(a.err, "warning: the client pause has no effect on workload %s, only on lock\n", s.Plan.Workload)
+	}
+	if _, can := s.Workload.(workloads.Crossable); s.Plan.Transactions == plan.Crossed && !can {
+		fmt.Fprintf(a.err, "warning: workload %s has no crossed transactions, only append and wr\n", s.Plan.Workload)
+	}
 }
 
 // resolveSingle resolves a plan for one run. resolveSingle returns an error if

@@ -99,7 +99,12 @@ func (c *Cell) worst() Run {
 }
 
 // word returns the outcome, or the reason why it is unknown.
-func (c *Cell) word() string { return cmp.Or(string(c.worst().Shortfall), string(c.Outcome)) }
+func (c *Cell) word() string {
+	if c.Outcome == NoneFound && c.worst().Finding {
+		return "allowed anomaly"
+	}
+	return cmp.Or(string(c.worst().Shortfall), string(c.Outcome))
+}
 
 // Expected says whether the runs ended as expected, or how many of them did.
 // The text is empty if the plan expects nothing.

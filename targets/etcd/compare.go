@@ -2,11 +2,12 @@ package etcd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/capstan-dev/capstan/internal/task"
+	"github.com/capstan-dev/capstan/targets/deploy"
 )
 
 // position is how far a member is in the log, and in the history of its keys.
@@ -18,26 +19,36 @@ type position struct {
 
 // CompareReplicas names two members that have different revisions at the same entry of the log.
 // A member does not report both numbers at one instant, so they only count if they stay the same.
-func (s *system) CompareReplicas(ctx context.Context) string {
-	const pause = 300 * time.Millisecond
-	first := s.positions(ctx)
-	if describeDifference(first) == "" || task.Sleep(ctx, pause) != nil || !slices.Equal(first, s.positions(ctx)) {
-		return ""
-	}
-	return describeDifference(first)
+func (s *system) CompareReplicas(ctx context.Context) (difference string, err error) {
+	var before []position
+	err = deploy.Poll(ctx, 300*time.Millisecond, func() error {
+		now, err := s.positions(ctx)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(now, func(p position) bool { return p.applied != now[0].applied }) {
+			return errors.New("they have not applied the same entries yet")
+		}
+		if found := describeDifference(now); found == "" || slices.Equal(before, now) {
+			difference = found
+			return nil
+		}
+		before = now
+		return errors.New("their revisions still change")
+	})
+	return difference, err
 }
 
-// positions returns nil unless all members are up to date.
-func (s *system) positions(ctx context.Context) (all []position) {
+func (s *system) positions(ctx context.Context) (all []position, err error) {
 	nodes := s.Members()
 	for _, node := range nodes {
 		status, err := s.askMember(ctx, node, len(nodes))
 		if err != nil {
-			return nil
+			return nil, fmt.Errorf("ask %s: %w", node, err)
 		}
 		all = append(all, position{node, status.RaftAppliedIndex, status.GetHeader().GetRevision()})
 	}
-	return all
+	return all, nil
 }
 
 func describeDifference(all []position) string {

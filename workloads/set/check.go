@@ -22,7 +22,7 @@ type Options struct {
 	// acknowledged before the read began. If Linearizable is false, the check
 	// only counts stale reads.
 	Linearizable bool
-	// Regular weakens Linearizable: until its add is acknowledged, an element may come and go.
+	// Regular lets an element come and go until its add is acknowledged: a read does not make it known.
 	Regular bool
 	// Duplicates allows that a read has an element several times.
 	Duplicates bool
@@ -281,7 +281,7 @@ func (c *check) scanForward() error {
 			if e.seen.Before(end) {
 				e.seen = end
 			}
-			if e.unknown || end.Before(e.known) {
+			if !c.o.Regular && (e.unknown || end.Before(e.known)) {
 				e.known, e.unknown, e.by = end, false, r
 			}
 		})
@@ -363,7 +363,7 @@ func (c *check) scanBackward() error {
 func (c *check) findStaleReads() error {
 	var known []moment
 	for i := range c.elements {
-		if e := &c.elements[i]; e.held > 0 {
+		if e := &c.elements[i]; e.held > 0 && !e.unknown {
 			known = append(known, e.known)
 		}
 	}
@@ -376,7 +376,7 @@ func (c *check) findStaleReads() error {
 		begin := begunAt(r)
 		missing, _ := slices.BinarySearchFunc(known, begin, moment.Compare)
 		c.eachElement(r, func(e *element, again bool) {
-			if e.held > 0 && !again && e.known.Before(begin) {
+			if e.held > 0 && !e.unknown && !again && e.known.Before(begin) {
 				missing--
 			}
 		})
@@ -395,7 +395,7 @@ func (c *check) judgeMissing(e *element, r *call, begin moment) {
 	if e.add == nil || e.add.Outcome == history.Fail {
 		return // a phantom, which is reported separately
 	}
-	again, owed := e.ever && begin.Before(e.seen), c.isOwed(e, begin)
+	again, owed := e.ever && begin.Before(e.seen), c.o.Linearizable
 	switch fate := c.end.FateOf(int(e.held), again); {
 	case e.behind != nil && (fate == finalread.Stale || e.certain && fate == finalread.PossiblyLost):
 		c.stale = append(c.stale, r.Start-e.known.At)
@@ -430,11 +430,6 @@ func (c *check) judgeMissing(e *element, r *call, begin moment) {
 	case owed:
 		c.addAnomaly("stale", fmt.Sprintf("element %s, %s, is missing from the read of %s that began at %s", e.text, e.explainKnown(), describeProcess(r), humanize.Time(r.Start)), e.add, r)
 	}
-}
-
-// isOwed returns true if a read that began at some moment must have a known element.
-func (c *check) isOwed(e *element, begin moment) bool {
-	return c.o.Linearizable && (!c.o.Regular || e.add.Outcome == history.OK && endedAt(e.add).Before(begin))
 }
 
 // describeStaleNodes lists the nodes whose final read lacked elements that the

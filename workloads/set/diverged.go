@@ -65,7 +65,7 @@ func replicaOf(x *call) replica {
 
 // judgeDiverged reports an element that some replicas have at the end, and others lack.
 func (c *check) judgeDiverged(e *element) {
-	if e.certain || c.isOwed(e, begunAt(e.behind)) {
+	if e.certain || c.o.Linearizable {
 		c.addAnomaly("diverged", e.explainDiverged(), e.add, e.by, e.had, e.behind)
 		return
 	}

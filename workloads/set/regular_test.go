@@ -20,17 +20,21 @@ const comesAndGoes = `{"time":1,"process":0,"type":"invoke","f":"add","value":1}
 {"time":7,"process":0,"type":"invoke","f":"read"}
 {"time":8,"process":0,"type":"ok","f":"read","value":[1]}
 {"time":9,"process":0,"type":"invoke","f":"read"}
-{"time":10,"process":0,"type":"ok","f":"read","value":[1,2]}
+{"time":10,"process":0,"type":"ok","f":"read","value":FINAL}
 `
 
 func TestARegularSetOwesOnlyAcknowledgedElements(t *testing.T) {
 	for _, c := range []struct {
-		outcome string
-		regular bool
-		want    checker.Verdict
-	}{{"info", true, checker.Valid}, {"ok", true, checker.Invalid}, {"info", false, checker.Invalid}} {
+		outcome, final string
+		regular        bool
+		want           checker.Verdict
+	}{
+		{"info", "[1,2]", true, checker.Valid}, {"ok", "[1,2]", true, checker.Invalid}, {"info", "[1,2]", false, checker.Invalid},
+		{"info", "[1]", true, checker.Valid}, {"ok", "[1]", true, checker.Invalid}, {"info", "[1]", false, checker.Invalid},
+	} {
+		text := strings.NewReplacer("OUTCOME", c.outcome, "FINAL", c.final).Replace(comesAndGoes)
 		file := filepath.Join(t.TempDir(), "history.jsonl")
-		if err := os.WriteFile(file, []byte(strings.Replace(comesAndGoes, "OUTCOME", c.outcome, 1)), 0o600); err != nil {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		h, err := history.ReadFile(file)
@@ -39,7 +43,7 @@ func TestARegularSetOwesOnlyAcknowledgedElements(t *testing.T) {
 		}
 		got, err := set.NewChecker(set.Options{Linearizable: true, Regular: c.regular}).Check(t.Context(), h)
 		if err != nil || got.Verdict != c.want {
-			t.Errorf("the add is %s, regular is %v: got %v (%s), %v; want %v", c.outcome, c.regular, got.Verdict, got.Reason, err, c.want)
+			t.Errorf("%+v: got %v (%s), %v; want %v", c, got.Verdict, got.Reason, err, c.want)
 		}
 	}
 }

@@ -27,7 +27,11 @@ func (c *crossing) nextTxn() []Mop {
 	for x == y {
 		y = c.keys[c.drawPlace()]
 	}
-	c.due[c.rng.IntN(len(c.due))] = c.half(y, x)
+	place := c.rng.IntN(len(c.due))
+	for c.due[place] != nil { // the last place is always free
+		place++
+	}
+	c.due[place] = c.half(y, x)
 	return c.numbered(c.half(x, y))
 }
 

@@ -135,3 +135,8 @@ func isTransactional(w workloads.Workload) bool {
 	_, is := w.(workloads.Transactional)
 	return is
 }
+
+func isCrossable(w workloads.Workload) bool {
+	_, is := w.(workloads.Crossable)
+	return is
+}

@@ -62,7 +62,7 @@ func (d *drawing) take(p pick, options []option) string {
 	oneRun := max(time.Millisecond, all.Time/time.Duration(max(1, all.Runs)))
 	best, least := "", math.Inf(1)
 	for i, o := range options {
-		weight := o.weight * tallies[i].promise() * d.trust(p.dimension, o.value)
+		weight := o.weight * tallies[i].promise() * d.trust(p.dimension, o.value) * d.urgency(p.dimension, o.value)
 		turn := (float64(tallies[i].Time)/float64(oneRun) + 0.2 + d.luck*d.rng.Float64()) / weight
 		if weight > 0 && turn < least {
 			best, least = o.value, turn
@@ -73,6 +73,20 @@ func (d *drawing) take(p pick, options []option) string {
 		d.picks = append(d.picks, p)
 	}
 	return best
+}
+
+// urgency raises the weight of a value that no run has had, once the likely ones have had their time.
+func (d *drawing) urgency(dimension, value string) float64 {
+	const patience = 15 * time.Minute
+	if t := d.memory.Tried[dimension][value]; t == nil || t.Runs > 0 || d.hasHad(dimension, value) {
+		return 1
+	}
+	return max(1, math.Pow(float64(d.memory.Total.Time)/float64(patience), 2))
+}
+
+// hasHad is also true for a fault that was drawn, but had no effect.
+func (d *drawing) hasHad(dimension, value string) bool {
+	return d.visit != nil && d.visit.topology != nil && d.memory.Failures[failureKey(d.visit.topology.target, dimension, value)] < 0
 }
 
 func (d *drawing) trust(dimension, value string) float64 {

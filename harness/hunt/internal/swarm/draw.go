@@ -246,7 +246,7 @@ func (d *drawing) drawLoad() {
 
 // drawShape crosses transactions mostly where write skew is a defect.
 func (d *drawing) drawShape() {
-	if _, can := d.workload.(workloads.Crossable); !can || d.isNamed(ofShape) {
+	if !isCrossable(d.workload) || d.isNamed(ofShape) {
 		return
 	}
 	model, weight := d.promiseAt(d.levels, nil).Model, 0.15

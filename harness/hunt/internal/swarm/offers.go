@@ -98,6 +98,9 @@ func (s *Swarm) describe(first harness.Experiment) *topology {
 			t.workloads = append(t.workloads, w)
 		}
 	}
+	if s.base.Transactions == plan.Crossed && slices.ContainsFunc(t.workloads, isCrossable) {
+		t.workloads = slices.DeleteFunc(t.workloads, func(w workloads.Workload) bool { return !isCrossable(w) })
+	}
 	if !s.isNamed("faults") {
 		t.edges = s.findEdges(t)
 	}

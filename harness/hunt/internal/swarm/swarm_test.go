@@ -70,11 +70,11 @@ func TestAllIsDrawnInTheEnd(t *testing.T) {
 		t.Run(target, func(t *testing.T) {
 			t.Parallel()
 			s := newSwarm(t, openPlan(target))
-			rehearse(t, s, 1, 5*time.Hour, nil)
+			rehearse(t, s, 1, 3*time.Hour, nil)
 			for dimension, values := range s.Memory().Tried {
 				for value, tally := range values {
 					if tally.Runs == 0 && value != "upgrade" { // it needs an image
-						t.Errorf("%s %s was not drawn in five hours, want all that the target offers", dimension, value)
+						t.Errorf("%s %s was not drawn in three hours, want all that the target offers", dimension, value)
 					}
 				}
 			}
@@ -108,6 +108,16 @@ func TestNamedFieldsStay(t *testing.T) {
 		if got.Target != p.Target || got.Workload != p.Workload || got.Nodes != 2 || got.TimeLimit != p.TimeLimit || got.Rate != p.Rate ||
 			got.Concurrency != p.Concurrency || got.Level["isolation"] != "read-committed" || got.Level["synchronous_commit"] != "local" {
 			t.Fatalf("drawn: %s; want all that the user named", describe(r))
+		}
+	}
+}
+
+func TestCrossedTransactionsChooseTheirWorkloads(t *testing.T) {
+	p := openPlan("postgres")
+	p.Transactions = plan.Crossed
+	for _, r := range rehearse(t, newSwarm(t, p), 1, 5*time.Minute, nil) {
+		if r.Plan.Workload != "append" && r.Plan.Workload != "wr" {
+			t.Fatalf("drawn: %s; want only workloads that can cross their transactions", describe(r))
 		}
 	}
 }
