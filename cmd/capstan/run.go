@@ -138,6 +138,11 @@ func (a *app) performRun(s harness.Experiment, o harness.Options) (reports.Run, 
 		p := a.err.followRun("")
 		defer p.close()
 		o.Progress = p
+		if !o.StopAtFirst && competesWithServers(s) { // a judge that can stop the run needs its own processor
+			one := &oneProcessor{Progress: p}
+			defer one.widen()
+			o.Progress = one
+		}
 	}
 	o.Stop, o.Version, o.Guard = a.stop, version(), guardRunData
 	run, err := s.Run(a.ctx, o)

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -21,7 +22,7 @@ import (
 // Each client runs speedRounds times for speedTrial, in turn with the others.
 const (
 	speedTrial  = 2 * time.Second
-	speedRounds = 3
+	speedRounds = 5
 )
 
 // contender is a program with ten clients. rate runs it, and returns its operations a second.
@@ -30,15 +31,29 @@ type contender struct {
 	rate func() float64
 }
 
-// BenchmarkRateRedis compares capstan with the commands GET and SET of redis-benchmark.
+// swapScript is what the workload register sends to Redis for a compare-and-set.
+const swapScript = `local v = redis.call('GET', KEYS[1])
+if v ~= ARGV[1] then return {0, v} end
+redis.call('SET', KEYS[1], ARGV[2])
+return 1`
+
+// BenchmarkRateRedis compares capstan with redis-benchmark: with the commands of the workload register
+// in their shares, and with only GET and SET, which cost the server less.
 func BenchmarkRateRedis(b *testing.B) {
 	needPrograms(b, "redis-server", "redis-benchmark", "redis-cli")
 	port := unusedPort(b)
 	server := exec.Command("redis-server", "--bind", "127.0.0.1", "--port", port, "--save", "", "--dir", b.TempDir())
 	serve(b, server, "redis-cli", "-p", port, "ping")
-	compareRates(b, "redis", "redis://127.0.0.1:"+port, contender{"redis-benchmark", func() float64 {
-		return printedRate(b, `([\d.]+) requests per second`, "redis-benchmark", "-p", port, "-c", "10", "-n", "100000", "-t", "get,set", "-q")
-	}})
+	rateOf := func(command ...string) float64 {
+		args := append([]string{"-p", port, "-c", "10", "-n", "50000", "-q"}, command...)
+		return printedRate(b, `([\d.]+) requests per second`, "redis-benchmark", args...)
+	}
+	digest := strings.TrimSpace(runProgram(b, exec.Command("redis-cli", "-p", port, "script", "load", swapScript)))
+	compareRates(b, "redis", "redis://127.0.0.1:"+port,
+		contender{"same-commands", func() float64 {
+			return 4 / (1/rateOf("SET", "k", "1") + 2/rateOf("GET", "k") + 1/rateOf("EVALSHA", digest, "1", "k", "2", "3"))
+		}},
+		contender{"get-and-set", func() float64 { return rateOf("-t", "get,set") }})
 }
 
 // registerScript has the statements of the workload register, in their shares. As there, all

@@ -1,18 +1,16 @@
 package catalog_test
 
 import (
-	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog"
-	"github.com/capstan-dev/capstan/internal/settings"
+	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/testneeds"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/targets"
-	"github.com/capstan-dev/capstan/targets/deploy"
 	"github.com/capstan-dev/capstan/targets/targettest"
 )
 
@@ -47,7 +45,8 @@ func TestPlansMayHaveAllThresholds(t *testing.T) {
 	}
 }
 
-// TestMaintenance starts each system with all its thresholds, and runs each task in the place of a second run.
+// TestMaintenance starts each system with all its thresholds, and wants each task in force under load.
+// A kill comes first, because some tasks only bring back the leaders that it has moved.
 func TestMaintenance(t *testing.T) {
 	testneeds.Asked(t, testneeds.Night)
 	targettest.Engine(t)
@@ -58,35 +57,30 @@ func TestMaintenance(t *testing.T) {
 		t.Run(strings.ReplaceAll(name, "/", "-"), func(t *testing.T) {
 			s, err := catalog.All().Resolve(withThresholds(name, targets.Topology{}))
 			targettest.Must(t, err)
-			s, err = catalog.All().Resolve(withThresholds(name, s.Topology))
-			targettest.Must(t, err)
-			system := targettest.Start(t, s.Target, s.Spec(fmt.Sprint("maintenance-", os.Getpid()), nil), 10*time.Minute)
-			_, err = settings.Of(t.Context(), system)
-			if err != nil {
-				t.Errorf("the servers refuse their thresholds: %v", err)
-			}
-			if used, can := system.(targets.Reusable); can {
-				began := time.Now()
-				system = used.Fresh()
-				targettest.Ready(t, system, time.Minute)
-				t.Logf("fresh after %.1f s", time.Since(began).Seconds())
-			}
-			nodes := system.Cluster().Nodes
+			p := withThresholds(name, s.Topology)
+			p.Faults, p.TimeLimit = []plan.Fault{{Name: "kill(n1)", At: 2 * time.Second, For: 6 * time.Second, Once: true}}, 20*time.Second
 			for _, task := range s.Topology.Maintenance {
-				ctx := targettest.Within(t, 40*time.Second)
-				err := deploy.Poll(ctx, time.Second, func() error { // the last task may have caused an election
-					proof, err := system.Cluster().Maintenance[task](ctx, nodes[len(nodes)-1])
-					t.Logf("%s: %s, %v", task, proof, err)
-					if err != nil && strings.Contains(err.Error(), "nothing to do") { // no client has written
-						return nil
+				p.Faults = append(p.Faults, plan.Fault{Name: "maintain(" + task + ", of=all)", At: p.TimeLimit, For: taskTime, Once: true})
+				p.TimeLimit += taskTime + time.Second
+			}
+			s, err = catalog.All().Resolve(p)
+			targettest.Must(t, err)
+			run, err := s.Run(t.Context(), harness.Options{Dir: t.TempDir(), VerdictOnly: true})
+			targettest.Must(t, err)
+			done := 0
+			for _, w := range history.Windows(run.History) {
+				if w.Kind() == "maintain" {
+					t.Logf("%s: %s", w.Fault, w.Last.Proof)
+					if w.Force() == history.InForce {
+						done++
 					}
-					return err
-				})
-				if err != nil {
-					t.Errorf("task %s: %v", task, err)
 				}
 			}
-			targettest.Ready(t, system, time.Minute)
+			if done != len(s.Topology.Maintenance) {
+				t.Errorf("%d tasks were in force, want all of %v", done, s.Topology.Maintenance)
+			}
 		})
 	}
 }
+
+const taskTime = 8 * time.Second

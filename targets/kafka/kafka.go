@@ -1,5 +1,5 @@
-// Package kafka runs Apache Kafka in KRaft mode. Each node is a broker and a
-// controller. The keys of the workload log are the partitions of one topic.
+// Package kafka runs Apache Kafka. Each node is a broker, and a controller or, in old
+// releases, a member of ZooKeeper. The keys of the workload log are the partitions of one topic.
 package kafka
 
 import (

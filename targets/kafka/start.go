@@ -44,11 +44,34 @@ func (Target) Images() []docker.Image {
 const memory = 1 << 30
 
 // common is the part of server.properties that all nodes have, and that no setting can change.
-const common = `process.roles=broker,controller
+const common = `log.dirs=/var/lib/kafka/data/log
+node.id=%[1]d
+advertised.listeners=PLAINTEXT://%[2]s:9092
+`
+
+// From ownControllers on, each broker is also a controller. Before, Kafka called that a preview, so a ZooKeeper runs beside each broker.
+const (
+	ownControllers = "3.3"
+	withController = `process.roles=broker,controller
 listeners=PLAINTEXT://:9092,CONTROLLER://:9093
 controller.listener.names=CONTROLLER
-log.dirs=/var/lib/kafka/data/log
+controller.quorum.voters=%s
 `
+	withZooKeeper = `broker.id=%d
+listeners=PLAINTEXT://:9092
+zookeeper.connect=%s
+zookeeper.session.timeout.ms=4000
+zookeeper.connection.timeout.ms=3600000
+`
+	zooKeeper = `dataDir=/var/lib/kafka/data/zookeeper
+clientPort=2181
+tickTime=500
+initLimit=20
+syncLimit=4
+preAllocSize=1024
+admin.enableServer=false
+`
+)
 
 type system struct {
 	*deploy.Deployment
@@ -60,7 +83,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 	if _, err := targets.FindTopology(t, spec); err != nil {
 		return nil, err
 	}
-	if err := releases.Check(spec, "kafka", "3.3", "it needs ZooKeeper, or calls its own controllers a preview"); err != nil {
+	if err := releases.Check(spec, "kafka", "2.4", "it has no build for Scala 2.13"); err != nil {
 		return nil, err
 	}
 	s := &system{}
@@ -68,7 +91,7 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 		Target: t.Name(), Portable: true, Images: map[string]docker.Image{"kafka": t.Images()[0]}, Memory: memory, CPUs: 2,
 		Settings: s.configuration(spec),
 		Nodes: func(images map[string]docker.ImageFacts) []docker.NodeSpec {
-			return nodes(spec.Nodes, images["kafka"].Ref)
+			return nodes(spec.Nodes, images["kafka"].Ref, releases.Before(spec.Version, ownControllers))
 		},
 	})
 	if d == nil {
@@ -84,18 +107,27 @@ func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, e
 
 // nodes returns the nodes. Broker i is the node ni, and advertises this name. Clients
 // do not resolve the name, but ask the deployment for the address of the node.
-func nodes(n int, image string) []docker.NodeSpec {
+func nodes(n int, image string, needsZooKeeper bool) []docker.NodeSpec {
 	nodes := docker.BareNodes(n)
-	var voters []string
+	var voters, keepers []string
+	ensemble := zooKeeper
 	for i, node := range nodes {
-		voters = append(voters, fmt.Sprintf("%d@%s:9093", i+1, node.Name))
+		voters, keepers = append(voters, fmt.Sprintf("%d@%s:9093", i+1, node.Name)), append(keepers, node.Name+":2181")
+		ensemble += fmt.Sprintf("server.%d=%s:2888:3888\n", i+1, node.Name)
 	}
 	for i, node := range nodes {
-		config := fmt.Appendf([]byte(common), "node.id=%d\nadvertised.listeners=PLAINTEXT://%s:%d\ncontroller.quorum.voters=%s\n", i+1, node.Name, port, strings.Join(voters, ","))
+		files := []docker.File{{Path: "/capstan/entry.sh", Mode: 0o755, Content: entry}}
+		config := fmt.Appendf(nil, common, i+1, node.Name)
+		if needsZooKeeper {
+			files = append(files, docker.File{Path: "/capstan/zoo.cfg", Mode: 0o644, Content: []byte(ensemble)})
+			config = fmt.Appendf(config, withZooKeeper, i+1, strings.Join(keepers, ","))
+		} else {
+			config = fmt.Appendf(config, withController, strings.Join(voters, ","))
+		}
 		nodes[i].Ports = []int{port}
 		nodes[i].Server = &docker.Server{
 			Name: "kafka", Image: image, User: "appuser", Volumes: []string{"/var/lib/kafka/data"}, Entrypoint: []string{"/capstan/entry.sh"},
-			Files: []docker.File{{Path: "/capstan/entry.sh", Mode: 0o755, Content: entry}, {Path: "/capstan/server.properties", Mode: 0o644, Content: config}},
+			Files: append(files, docker.File{Path: "/capstan/server.properties", Mode: 0o644, Content: config}),
 		}
 	}
 	return nodes

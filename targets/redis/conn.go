@@ -27,7 +27,7 @@ type Conn struct {
 	node string
 	// primary is true if answers from replicas are rejected.
 	primary bool
-	// lone is true if no other server can become the primary, so that reads need not ask for the role.
+	// lone is true if no other server can become the primary, so that reads and swaps need not ask for the role.
 	lone bool
 	// wait is the number of replicas that each write waits for.
 	wait   int
@@ -244,7 +244,11 @@ func (c *Conn) Write(ctx context.Context, k, v int) error {
 
 // CAS implements register.Store.
 func (c *Conn) CAS(ctx context.Context, k, old, new int) (register.Swap, error) {
-	answer, short, err := c.attemptWrite(ctx, swap.withKeys(storageKey("register", k))(old, new))
+	s := swap
+	if c.lone {
+		s = swapOnPrimary
+	}
+	answer, short, err := c.attemptWrite(ctx, s.withKeys(storageKey("register", k))(old, new))
 	if err != nil {
 		return register.Swap{}, err
 	}

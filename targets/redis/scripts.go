@@ -23,7 +23,9 @@ func (s script) withKeys(keys ...string) func(args ...any) command {
 const (
 	// The script `swap` changes a value from old to new, or returns the current
 	// value.
-	swap script = writing + `
+	swap = writing + swapOnPrimary
+
+	swapOnPrimary script = `
 local v = redis.call('GET', KEYS[1])
 if v ~= ARGV[1] then return {0, v} end
 redis.call('SET', KEYS[1], ARGV[2])

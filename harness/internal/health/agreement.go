@@ -29,13 +29,13 @@ type replica struct {
 }
 
 func (w *Watch) addRead(c call, e *history.Event) {
-	key := string(c.asked)
 	if e.F == "read" && e.Kind == history.Fail { // a former primary no longer stands by its old answer
-		delete(w.reads[key], c.node)
+		delete(w.reads[string(c.asked)], c.node)
 	}
 	if e.F != "read" || e.Kind != history.OK || c.From < w.lastChange || !w.isCalm(c.From) {
 		return
 	}
+	key := string(c.asked)
 	if w.reads[key] == nil {
 		w.reads[key] = readsOfKey{}
 	}
