@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -99,6 +100,22 @@ func ask[R kmsg.Response](ctx context.Context, c *conn, node string, req kmsg.Re
 		return none, errors.Join(fmt.Errorf("ask %s (%s): %w", node, kmsg.NameForKey(req.Key()), err), c.Close())
 	}
 	return resp, nil
+}
+
+// askController is ask for a request that changes the cluster. Brokers pass that on, unless they use ZooKeeper.
+func askController[R kmsg.Response](ctx context.Context, c *conn, req kmsg.Request) (none R, err error) {
+	w, err := c.wireTo(ctx, c.node)
+	if err != nil {
+		return none, err
+	}
+	if usesZooKeeper := w.takes(kmsg.LeaderAndISR, 0); !usesZooKeeper {
+		return ask[R](ctx, c, c.node, req)
+	}
+	m, err := c.describe(ctx, c.topic)
+	if m == nil || m.ControllerID < 0 {
+		return none, cmp.Or[error](err, kerr.NotController)
+	}
+	return ask[R](ctx, c, nodeOf(m.ControllerID), req)
 }
 
 func (c *conn) wireTo(ctx context.Context, node string) (*wire, error) {

@@ -35,7 +35,7 @@ var errNobodyElected = errors.New("nothing to do: each preferred leader leads al
 
 // electPreferred makes the first replica of each partition its leader, if it is in sync.
 func (c *conn) electPreferred(ctx context.Context) (string, error) {
-	r, err := ask[*kmsg.ElectLeadersResponse](ctx, c, c.node, &kmsg.ElectLeadersRequest{Version: 2, TimeoutMillis: adminTimeout})
+	r, err := askController[*kmsg.ElectLeadersResponse](ctx, c, &kmsg.ElectLeadersRequest{Version: 2, TimeoutMillis: adminTimeout})
 	if err != nil {
 		return "", err
 	}
@@ -91,7 +91,7 @@ func (c *conn) movePartitions(ctx context.Context, brokers int32) (string, error
 
 func (c *conn) reassign(ctx context.Context, moves kmsg.AlterPartitionAssignmentsRequestTopic) error {
 	req := &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: adminTimeout, Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{moves}}
-	r, err := ask[*kmsg.AlterPartitionAssignmentsResponse](ctx, c, c.node, req)
+	r, err := askController[*kmsg.AlterPartitionAssignmentsResponse](ctx, c, req)
 	if err != nil {
 		return err
 	}

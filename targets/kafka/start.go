@@ -212,7 +212,7 @@ func (c *conn) createTopic(ctx context.Context, topic string) error {
 		}
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
-	r, err := ask[*kmsg.CreateTopicsResponse](ctx, c, c.node, &kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{t}, TimeoutMillis: 1500})
+	r, err := askController[*kmsg.CreateTopicsResponse](ctx, c, &kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{t}, TimeoutMillis: 1500})
 	if err != nil || r.Topics[0].ErrorCode == kerr.TopicAlreadyExists.Code {
 		return err
 	}

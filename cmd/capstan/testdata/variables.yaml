@@ -17,6 +17,7 @@ read:
   XDG_RUNTIME_DIR: The folder with the sockets of `capstan up`, and of engines without root.
   SSL_CERT_FILE: The certificates that builds of images trust.
   GITHUB_ACTIONS, GITHUB_STEP_SUMMARY: Turn on GitHub's annotations and summary.
+  GOMAXPROCS, GOGC: As for Go. Without them, `run --rate 0` leaves one of two processors to servers on the same machine.
   TERM: "`dumb` turns off redrawn progress."
   CAPSTAN_LOG, CAPSTAN_CONTAINER, CAPSTAN_OWNED, MALLOC_ARENA_MAX: capstan sets these for its own processes.
 
