@@ -76,6 +76,7 @@ type Local struct {
 	loop   *Loop
 	params workloads.Params
 	ops    gen.Source
+	finals sparing // the latest round
 }
 
 // NewLocal returns clients that record their calls in t.
@@ -89,7 +90,7 @@ func NewLocal(s Setup, t *Timeline) *Local {
 		Seed:        streams.Operations.Of(s.Plan.Seed).Uint64(),
 		Concurrency: s.Plan.Concurrency, Nodes: len(s.Nodes), OpsPerKey: s.Plan.OpsPerKey, Crossed: s.Plan.Transactions == plan.Crossed,
 	}
-	return &Local{s, loop, params, s.Workload.Source(params)}
+	return &Local{setup: s, loop: loop, params: params, ops: s.Workload.Source(params)}
 }
 
 // RunLoad keeps the rate of the plan.
@@ -109,7 +110,8 @@ func (l *Local) RunFinal(ctx context.Context, limit time.Duration, announce func
 	}
 	announce()
 	l.loop.Reconnect()
-	return l.loop.Drive(ctx, ctx, gen.TimeLimit(limit, final))
+	l.finals = *l.finals.nextRound(final, len(l.setup.Nodes))
+	return l.loop.Drive(ctx, ctx, gen.TimeLimit(limit, &l.finals))
 }
 
 // Ahead is zero, because the timeline has the clock of these clients.
