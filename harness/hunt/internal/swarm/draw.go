@@ -246,7 +246,11 @@ func (d *drawing) drawLoad() {
 
 // drawShape crosses transactions mostly where write skew is a defect.
 func (d *drawing) drawShape() {
-	if !isCrossable(d.workload) || d.isNamed(ofShape) {
+	if !isCrossable(d.workload) {
+		d.plan.Transactions = "" // or its findings would name a shape that the run did not have
+		return
+	}
+	if d.isNamed(ofShape) {
 		return
 	}
 	model, weight := d.promiseAt(d.levels, nil).Model, 0.15

@@ -122,6 +122,16 @@ func TestCrossedTransactionsChooseTheirWorkloads(t *testing.T) {
 	}
 }
 
+func TestOtherWorkloadsAreNotCalledCrossed(t *testing.T) {
+	p := openPlan("postgres")
+	p.Workload, p.Transactions = "set", plan.Crossed
+	for _, r := range rehearse(t, newSwarm(t, p), 1, time.Minute, nil) {
+		if r.Plan.Transactions == plan.Crossed {
+			t.Fatalf("drawn: %s; want no crossed transactions in a workload without them", describe(r))
+		}
+	}
+}
+
 func TestStrongestPromisesComeFirst(t *testing.T) {
 	claims := map[string]int{}
 	for seed := range uint64(5) {
