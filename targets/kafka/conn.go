@@ -102,7 +102,8 @@ func ask[R kmsg.Response](ctx context.Context, c *conn, node string, req kmsg.Re
 	return resp, nil
 }
 
-// askController is ask for a request that changes the cluster. Brokers pass that on, unless they use ZooKeeper.
+// askController sends a request that only the controller can serve. With KRaft, any broker forwards it.
+// With ZooKeeper, the client must find the controller itself.
 func askController[R kmsg.Response](ctx context.Context, c *conn, req kmsg.Request) (none R, err error) {
 	w, err := c.wireTo(ctx, c.node)
 	if err != nil {

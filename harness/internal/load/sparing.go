@@ -8,8 +8,8 @@ import (
 )
 
 // sparing is one round of final reads. If the round before it left a call without an answer, each node
-// gets one call at a time. A server goes on with the calls that clients gave up, so all clients together
-// can keep a slow one silent for good, and that would be capstan's deed.
+// gets one call at a time. A server keeps working on calls that have timed out. If all clients repeated
+// theirs at once, a slow server would never catch up, and would be accused of not recovering.
 type sparing struct {
 	gen.Source
 	nodes          int
@@ -21,7 +21,7 @@ func (s *sparing) nextRound(reads gen.Source, nodes int) *sparing {
 	return &sparing{Source: reads, nodes: nodes, isSparse: s.leftUnanswered}
 }
 
-// Next hides the free workers whose home node has a call.
+// Next starts no call at a node that is still working on one, if the round is sparse.
 func (s *sparing) Next(v gen.View) (gen.Step, gen.Status) {
 	if !s.isSparse {
 		return s.Source.Next(v)

@@ -24,14 +24,14 @@ func TestUnansweredFinalReadsSpareTheNodes(t *testing.T) {
 
 	first := after(sparing{})
 	if got := inFlight(first); !slices.Equal(got, all) {
-		t.Errorf("in the first round the workers %v read at once, want all", got)
+		t.Errorf("first round: workers with a call in flight are %v, want all", got)
 	}
 	first.Observe(0, history.Event{Kind: history.OK, F: "read"})
 	if got := inFlight(after(*first)); !slices.Equal(got, all) {
-		t.Errorf("after a round with answers the workers %v read at once, want all", got)
+		t.Errorf("after an answered round: workers with a call in flight are %v, want all", got)
 	}
 	first.Observe(1, history.Event{Kind: history.Info, F: "read"})
 	if got, want := inFlight(after(*first)), all[:nodes]; !slices.Equal(got, want) {
-		t.Errorf("after a call without an answer the workers %v read at once, want %v, one for each node", got, want)
+		t.Errorf("after a timeout: workers with a call in flight are %v, want one for each node, %v", got, want)
 	}
 }

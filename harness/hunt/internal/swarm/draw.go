@@ -247,7 +247,7 @@ func (d *drawing) drawLoad() {
 // drawShape crosses transactions mostly where write skew is a defect.
 func (d *drawing) drawShape() {
 	if !isCrossable(d.workload) {
-		d.plan.Transactions = "" // or its findings would name a shape that the run did not have
+		d.plan.Transactions = "" // findings must not call this run crossed
 		return
 	}
 	if d.isNamed(ofShape) {
