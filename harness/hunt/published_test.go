@@ -24,6 +24,7 @@ import (
 type publishedBug struct {
 	name string
 	// title has words that the title of the finding must all have. A "|" separates alternatives.
+	// A form in brackets must be in every witness.
 	title string
 	habit habit
 }
@@ -48,10 +49,13 @@ type release struct {
 func trackRecord() []release {
 	const loss = "lost|diverged|stale|inconsistent-offset"
 	return []release{
-		{"postgres", "12.3", "13.2", []publishedBug{{"write-skew", "G2-item|G2 serializable: append,|wr,", mended}}},
+		{"postgres", "12.3", "13.2", []publishedBug{
+			{"write-skew", "G2-item|G2 serializable: append,|wr, ![new-tables]", mended},
+			{"empty-index", "G2-item|G2 serializable: [new-tables]", chance},
+		}},
 		{"postgres", "15.3", "15.18", []publishedBug{
 			{"merge", "violation snapshot-isolation:|serializable: merge+|merge, !G2-item", mended},
-			{"tid-range", "G2-item serializable: tid-range", chance},
+			{"tid-range", "G2-item|G2 serializable: [tid-range]", chance},
 		}},
 		{"mysql", "8.0.33", "", []publishedBug{{"repeatable-read", "allows G-single|lost-update !isolation=", stays}}},
 		{"mysql", "11.8", "", []publishedBug{
@@ -64,6 +68,7 @@ func trackRecord() []release {
 			{"early-acknowledgment", loss + "|incompatible-order node, crash !fsync=", mended},
 			{"lock-held-twice", "held-twice|lost-update lock,", stays},
 			{"death-in-defragmentation", "no-convergence|duplicate kill|crash maintain", chance},
+			{"watch-goes-back", "repeat|backwards watch,", chance},
 			{"early-progress", "early-progress", stays},
 			{"lost-delete", "gap|torn-transaction deletes", stays},
 		}},
@@ -75,16 +80,17 @@ func trackRecord() []release {
 }
 
 // isShownBy takes a word that begins with "!" as one that the title must not have.
-func (b publishedBug) isShownBy(r overview.Run) bool {
+func (b publishedBug) isShownBy(r overview.Run, suspects []string) bool {
+	text := r.Title + " [" + strings.Join(suspects, "] [") + "]"
 	return r.Finding && !slices.ContainsFunc(strings.Fields(b.title), func(word string) bool {
 		word, isForbidden := strings.CutPrefix(word, "!")
-		return isForbidden == slices.ContainsFunc(strings.Split(word, "|"), func(w string) bool { return strings.Contains(r.Title, w) })
+		return isForbidden == slices.ContainsFunc(strings.Split(word, "|"), func(w string) bool { return strings.Contains(text, w) })
 	})
 }
 
 func (b publishedBug) findIn(h *hunt.Hunt) (r overview.Run, after time.Duration, found bool) {
 	for _, g := range h.Groups {
-		if b.isShownBy(g.Run) {
+		if b.isShownBy(g.Run, g.Suspects) {
 			return g.Run, g.After, true
 		}
 	}
@@ -103,9 +109,8 @@ func huntRelease(t *testing.T, target, version string, seed uint64, isDone func(
 	stop, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	err = h.Search(t.Context(), hunt.Options{
-		Each: harness.Options{Stop: stop}, Warn: func(err error) { t.Log(err) }, Count: func(string) {},
-		Found: func(text string) {
-			t.Log(text)
+		Each: harness.Options{Stop: stop}, Warn: func(err error) { t.Log(err) }, Found: func(text string) { t.Log(text) },
+		Count: func(string) {
 			if isDone(h) {
 				cancel()
 			}
@@ -118,7 +123,8 @@ func huntRelease(t *testing.T, target, version string, seed uint64, isDone func(
 	return h
 }
 
-// comesAgain repeats the plan of a finding up to three times.
+// comesAgain repeats the plan of a finding up to three times. Only the first
+// repetition stops at its first anomaly, since that may be a more frequent bug.
 func comesAgain(t *testing.T, finding overview.Run) bool {
 	t.Helper()
 	p, err := plan.Dir(finding.Dir).ReadPlan()
@@ -132,10 +138,10 @@ func comesAgain(t *testing.T, finding overview.Run) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range 3 {
+	for i := range 3 {
 		run, err := s.Run(t.Context(), harness.Options{
 			Dir: t.TempDir(), VerdictOnly: true, Haste: harness.Haste{Convergence: true},
-			StopAtFirst: true, OnlyBrokenPromises: finding.Outcome == overview.Broken,
+			StopAtFirst: i == 0, OnlyBrokenPromises: finding.Outcome == overview.Broken,
 		})
 		for _, c := range run.Results.Checks {
 			for _, a := range c.Anomalies {
@@ -160,9 +166,11 @@ func TestPublishedBugs(t *testing.T) {
 			t.Run(r.target+"-"+r.control+"-control", func(t *testing.T) {
 				buildImages(t, r.target, r.control)
 				t.Parallel()
-				h := huntRelease(t, r.target, r.control, 1, func(*hunt.Hunt) bool { return false })
+				h := huntRelease(t, r.target, r.control, seedOfToday(), func(*hunt.Hunt) bool { return false })
 				for _, g := range h.Groups {
-					isKnown := slices.ContainsFunc(r.bugs, func(b publishedBug) bool { return b.habit != mended && b.isShownBy(g.Run) })
+					isKnown := slices.ContainsFunc(r.bugs, func(b publishedBug) bool {
+						return b.habit != mended && b.isShownBy(g.Run, g.Suspects)
+					})
 					if g.Run.Outcome == overview.Broken && !isKnown {
 						t.Errorf("want no broken promise in the control, or a new row for it: %s", g.Run.Title)
 					}
@@ -192,7 +200,7 @@ func huntBugs(t *testing.T, r release, seeds int) {
 		})
 	}
 	for seed := 1; seed <= seeds && slices.ContainsFunc(r.bugs, isWanted); seed++ {
-		h := huntRelease(t, r.target, r.version, uint64(seed), hasAll)
+		h := huntRelease(t, r.target, r.version, seedOfToday()+uint64(seed), hasAll)
 		for _, b := range r.bugs {
 			finding, after, found := b.findIn(h)
 			result := fmt.Sprintf("%.1f", after.Minutes())
@@ -243,6 +251,9 @@ func TestPlansOfPublishedBugs(t *testing.T) {
 		})
 	}
 }
+
+// seedOfToday changes daily, so that nobody can tune the hunt to it.
+func seedOfToday() uint64 { return uint64(time.Now().YearDay()) * 10 }
 
 func seedsOfBugs(t *testing.T) int {
 	seeds, _ := strconv.Atoi(os.Getenv("CAPSTAN_BUGS"))
