@@ -28,7 +28,7 @@ runs:
       shell: bash
       run: '"$GITHUB_ACTION_PATH/.ci/github" hash'
     - id: program
-      uses: actions/cache@v5
+      uses: actions/cache/restore@v5
       with:
         path: ${{ runner.temp }}/capstan
         key: capstan-${{ runner.os }}-${{ runner.arch }}-${{ steps.source.outputs.hash }}
@@ -40,6 +40,11 @@ runs:
     - if: steps.program.outputs.cache-hit != 'true'
       shell: bash
       run: '"$GITHUB_ACTION_PATH/.ci/github" build'
+    - if: steps.program.outputs.cache-hit != 'true' # now, because a job that finds a violation saves nothing at its end
+      uses: actions/cache/save@v5
+      with:
+        path: ${{ runner.temp }}/capstan
+        key: ${{ steps.program.outputs.cache-primary-key }}
     - shell: bash
       env:
         PLANS: ${{ inputs.plans }}

@@ -117,7 +117,7 @@ const (
 	// Paused means that all processes of the server are frozen, as in a stopped
 	// virtual machine.
 	Paused State = "paused"
-	// Suspended means that only the server process is paused, by SIGSTOP.
+	// Suspended means that only the server process and its descendants are stopped, by SIGSTOP.
 	Suspended State = "suspended"
 	Dead      State = "dead"
 	// Gone means that somebody else has removed the server. capstan cannot start it again.

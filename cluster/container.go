@@ -6,7 +6,7 @@ import "io"
 type NodeSpec struct {
 	// Name is the node's host name and DNS alias.
 	Name string
-	// Ports are published on the engine's loopback interface.
+	// Ports are published on the engine's loopback interface. The first one is the server's.
 	Ports []int
 	// Server is the container that joins the holder's network. Server is nil
 	// for a bare node, which has only a holder.
@@ -28,6 +28,8 @@ type Server struct {
 	// Volumes are the paths at which volumes are mounted. The volumes are
 	// removed with the run.
 	Volumes []string
+	// OtherVolumes is how many of the last Volumes hold no data, so that damage to them would test nothing.
+	OtherVolumes int
 	// StopSignal is the signal for a graceful shutdown, e.g. "SIGINT". If
 	// StopSignal is empty, the stop signal of the image is used.
 	StopSignal string

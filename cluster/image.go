@@ -91,6 +91,8 @@ type ImageFacts struct {
 	ID, Digest string
 	// Origin is "present", "pulled" or "built".
 	Origin string
+	// InsteadOf is the official image if capstan has fallen back to its own, whose release may differ.
+	InsteadOf string
 	// Volumes are the paths at which the image declares volumes.
 	Volumes []string
 	// Env and Cmd are the variables of the image, and its entrypoint with its command.

@@ -13,6 +13,7 @@ import (
 	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/output"
 	"github.com/capstan-dev/capstan/internal/settings"
+	"github.com/capstan-dev/capstan/internal/startwatch"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/targets"
 )
@@ -36,6 +37,9 @@ func (r *running) boot(ctx context.Context) error {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, limit, fmt.Errorf("a hunt waits only for %v, unless it has a boot-timeout", limit))
 		defer cancel()
+	}
+	if r.Plan.BootTimeout == plan.Default().BootTimeout {
+		ctx = startwatch.Enable(ctx)
 	}
 	r.step("waiting until all nodes are ready")
 	if err := preflight(ctx, r.Experiment, sys); err != nil {

@@ -1,6 +1,7 @@
 package nemesis_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,8 @@ func (runtime) Wake()                               {}
 // world is a simulated cluster. It applies every fault and measures it truly.
 // If lie is true, its measurements show no fault at all.
 type world struct {
+	stuckRate int64 // limits the links that should be free
+
 	mu    sync.Mutex
 	nodes []string
 	start time.Time
@@ -228,7 +231,11 @@ func (f fakeNet) Measure(_ context.Context, links []cluster.Link, count int, ove
 		if f.w.lie {
 			s = cluster.Shape{}
 		}
-		all[l] = f.w.quality(s, count)
+		q := f.w.quality(s, count)
+		if rate := cmp.Or(s.Rate, f.w.stuckRate); rate > 0 && over == 0 {
+			q.P50 += time.Duration(count) * 4320 * time.Second / time.Duration(2*rate)
+		}
+		all[l] = q
 	}
 	f.w.noisy--
 	if f.w.noisy >= 0 {

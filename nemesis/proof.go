@@ -157,6 +157,11 @@ func (p *prover) proveProcs(ctx context.Context, all DesiredState, _ bool) error
 		case is == p.own.Procs[n].ClusterState() && is != cluster.Running:
 			p.addHit("the server of %s was %s", n, is)
 		}
+		if is == want && all.Procs[n].isFrozen() && p.own.Procs[n].isFrozen() && !p.base.gone {
+			if err := p.checkSilence(ctx, n); err != nil {
+				return err
+			}
+		}
 		p.observe("%s is %s", n, is)
 	}
 	return nil

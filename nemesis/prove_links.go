@@ -37,6 +37,16 @@ func (p *prover) proveLinks(ctx context.Context, all DesiredState, first bool) e
 			return err
 		}
 	}
+	if !first && p.b.c.Runtime == nil { // simulated canaries take no bandwidth
+		if err := p.measureRates(ctx, all.Links); err != nil {
+			return err
+		}
+	}
+	if !first && !p.base.gone {
+		if err := p.checkBypasses(ctx); err != nil {
+			return err
+		}
+	}
 	counters, err := p.b.countPackets(ctx, true)
 	if err != nil {
 		return err
@@ -375,7 +385,9 @@ func (p *prover) checkChances(s cluster.Shape, q, others cluster.Quality) {
 			p.addProblem("%s: %s", what, why)
 		}
 	}
-	check("loss", missing, q.Sent, lost, others.Sent-others.Arrived, others.Sent)
+	if s.Rate == 0 || float64(missing) < lost*float64(q.Sent) { // the queue of a rate limit may lose more
+		check("loss", missing, q.Sent, lost, others.Sent-others.Arrived, others.Sent)
+	}
 	check("duplicates", q.Duplicates, q.Arrived, s.Duplicate, others.Duplicates, others.Arrived)
 	if s.Disguise {
 		check("corruption", q.Corrupted, q.Arrived, s.Corrupt, others.Corrupted, others.Arrived)

@@ -28,6 +28,7 @@ type Reconciler struct {
 	processStates map[string]ProcessState  // the states that were applied last
 	usualUsage    map[string]cluster.Usage // for each node, the usage before a fault limited the node
 	clockDelay    map[string]time.Duration // for each node, the duration of the last clock change
+	whenFrozen    map[string]answers       // see checkSilence
 	traffic       traffic
 	lastLinks     linkMeasurement
 	limitPending  map[string]bool // dead nodes that must be limited after their restart
@@ -58,7 +59,10 @@ const (
 
 // NewReconciler returns a Reconciler without contributions.
 func NewReconciler(c *cluster.Cluster, rt cluster.Runtime) *Reconciler {
-	return &Reconciler{c: c, rt: rt, contributions: map[int]*contribution{}, processStates: map[string]ProcessState{}, usualUsage: map[string]cluster.Usage{}, clockDelay: map[string]time.Duration{}, limitPending: map[string]bool{}}
+	return &Reconciler{
+		c: c, rt: rt, contributions: map[int]*contribution{}, processStates: map[string]ProcessState{}, whenFrozen: map[string]answers{},
+		usualUsage: map[string]cluster.Usage{}, clockDelay: map[string]time.Duration{}, limitPending: map[string]bool{},
+	}
 }
 
 // DesiredState returns the merged state that all contributions want now.
@@ -442,6 +446,7 @@ func (b *Reconciler) setProcessState(node string, f ProcessState) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.processStates[node] = f
+	delete(b.whenFrozen, node)
 }
 
 // wakeUp makes a process run, from any other state.
@@ -502,15 +507,23 @@ func HealAll(ctx context.Context, c *cluster.Cluster) error {
 			errs = append(errs, fmt.Errorf("%s: %w", what, err))
 		}
 	}
+	briefly := func(what string, step func(context.Context) error) {
+		limit, cancel := ctx, func() {}
+		if c.Runtime == nil { // simulated nodes always answer
+			limit, cancel = context.WithTimeout(ctx, 2*nodeTimeout)
+		}
+		defer cancel()
+		say(what, step(limit))
+	}
 	if c.Net != nil {
 		say("heal network", c.Net.Apply(ctx, cluster.LinkState{}))
 	}
 	for _, n := range c.Nodes {
 		if c.Disks != nil {
-			say("heal the disk of "+n, c.Disks.Apply(ctx, n, cluster.Disk{}))
+			briefly("heal the disk of "+n, func(ctx context.Context) error { return c.Disks.Apply(ctx, n, cluster.Disk{}) })
 		}
 		if c.Limits != nil {
-			say("reset the limits of "+n+"", c.Limits.Limit(ctx, n, cluster.Limits{}))
+			briefly("reset the limits of "+n, func(ctx context.Context) error { return c.Limits.Limit(ctx, n, cluster.Limits{}) })
 		}
 		if c.Procs != nil {
 			is, err := c.Procs.State(ctx, n)
@@ -518,7 +531,7 @@ func HealAll(ctx context.Context, c *cluster.Cluster) error {
 			say("revive "+n, wakeUp(ctx, c.Procs, n, is))
 		}
 		if c.Clocks != nil {
-			say("reset the clock of "+n+"", c.Clocks.Skew(ctx, n, cluster.Skew{}))
+			briefly("reset the clock of "+n, func(ctx context.Context) error { return c.Clocks.Skew(ctx, n, cluster.Skew{}) })
 		}
 	}
 	return errors.Join(errs...)

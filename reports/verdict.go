@@ -3,6 +3,7 @@ package reports
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -90,11 +91,22 @@ func describeScale(r Run) string {
 	if m := r.Results.Machine; m.TooBusy() {
 		end += " " + asSentence(m.String()+", so latencies and silences may not be the system's")
 	}
-	end = strings.TrimRight(end, " ")
+	end = strings.TrimRight(end, " ") + describeFallbacks(r.Info.Versions)
 	refused := c.Fail - l.unmet
 	return fmt.Sprintf("%s: %s answered, %s refused%s, %s unknown%s.%s %s.%s", humanize.Count(c.Total, "operation"),
 		humanize.Number(c.OK+l.unmet), humanize.Number(refused), explainOutcome(r, history.Fail, refused),
 		humanize.Number(c.Info), explainOutcome(r, history.Info, c.Info), l.describeBacklog(r), faultsInShort(r), end)
+}
+
+// describeFallbacks names the official images that the run had to do without.
+func describeFallbacks(versions map[string]string) (text string) {
+	for _, key := range slices.Sorted(maps.Keys(versions)) {
+		if image, found := strings.CutSuffix(key, "-instead-of"); found {
+			text += fmt.Sprintf(" The servers ran capstan's own image %s, whose release may differ from that of %s; "+
+				"CAPSTAN_IMAGES=official prevents that.", versions[image], versions[key])
+		}
+	}
+	return showControls(text)
 }
 
 // explainOutcome returns the most frequent error of `count` calls that were refused

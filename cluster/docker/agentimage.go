@@ -13,7 +13,7 @@ import (
 // BuildAgentImage builds an image for the agents on Kubernetes. It is the image of
 // the holders, with the agent's program as /capstan.
 func (e *Engine) BuildAgentImage(ctx context.Context, ref string) error {
-	p, err := e.program(ctx)
+	p, err := e.findProgram(ctx, fullAgent)
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func (e *Engine) BuildAgentImage(ctx context.Context, ref string) error {
 	if err := packFiles(&archive, files); err != nil {
 		return err
 	}
-	if err := e.build(ctx, ref, archive.Bytes(), nil); err != nil {
+	if err := e.build(ctx, ref, HolderImage().Files, archive.Bytes(), nil); err != nil {
 		return fmt.Errorf("build %s: %w", ref, err)
 	}
 	return nil

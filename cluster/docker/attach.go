@@ -39,6 +39,8 @@ type AttachSpec struct {
 	// Services lists the Compose services whose containers become nodes. If
 	// Services is empty, the containers of all services become nodes.
 	Services []string
+	// Port is the port of the servers, or 0. It tells which process of a container is the server.
+	Port int
 }
 
 // Docker Compose gives these labels to its containers.

@@ -17,7 +17,7 @@ import (
 
 // newMember returns the member of the network for a node.
 func (c *Cluster) newMember(n *Node) *linknet.Member {
-	m := &linknet.Member{Name: n.Name, IP: n.IP, IP6: n.IP6, Agent: n.agent}
+	m := &linknet.Member{Name: n.Name, IP: n.IP, IP6: n.IP6, Port: c.portOf(n), Agent: n.agent}
 	publish := func(port nat.Port, host, number string) {
 		at := []string{host}
 		if host == "" {
@@ -73,11 +73,7 @@ func (c *Cluster) findHostAddresses(ctx context.Context) error {
 // nodes nor the container of this process. They have nothing to do with the
 // faults, so the faults must not disturb them.
 func (c *Cluster) findBystanders(ctx context.Context) (map[netip.Addr]string, error) {
-	id := c.network
-	if len(c.Nodes) > 0 && c.Nodes[0].foreign {
-		id = c.Nodes[0].shared
-	}
-	n, err := c.e.api.NetworkInspect(ctx, id, network.InspectOptions{})
+	n, err := c.e.api.NetworkInspect(ctx, c.nodesNetwork(), network.InspectOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("look for other containers on the network: %w", err)
 	}
@@ -85,9 +81,16 @@ func (c *Cluster) findBystanders(ctx context.Context) (map[netip.Addr]string, er
 	for id, end := range n.Containers {
 		p, err := netip.ParsePrefix(end.IPv4Address)
 		isNode := slices.ContainsFunc(c.Nodes, func(n *Node) bool { return id == n.HolderID || id == n.ServerID() })
-		if err == nil && !isNode && id != c.e.access.self {
+		if err == nil && !isNode && id != c.e.access.self && (c.clients == nil || id != c.clients.HolderID) {
 			all[p.Addr()] = end.Name
 		}
 	}
 	return all, nil
+}
+
+func (c *Cluster) nodesNetwork() string {
+	if len(c.Nodes) > 0 && c.Nodes[0].foreign {
+		return c.Nodes[0].shared
+	}
+	return c.network
 }

@@ -32,10 +32,12 @@ type Clocks struct {
 
 	mu   sync.Mutex
 	want map[string]clock
+	// sent is when the last change of each clock ended. It is zero during a change.
+	sent map[string]time.Time
 }
 
 func newClocks(c *Cluster, now func(context.Context, string) (time.Time, error)) *Clocks {
-	return &Clocks{c: c, now: now, want: map[string]clock{}}
+	return &Clocks{c: c, now: now, want: map[string]clock{}, sent: map[string]time.Time{}}
 }
 
 // checkSupport returns an error if clocks cannot be shifted on this machine.
@@ -97,11 +99,29 @@ type clock struct {
 }
 
 func (k *Clocks) sendSkew(ctx context.Context, n *Node, c clock) error {
+	k.noteSent(n.Name, time.Time{})
+	defer func() { k.noteSent(n.Name, time.Now()) }()
 	args := onhost.Skew{Container: n.ServerID(), Base: c.base.UnixNano(), Offset: int64(c.skew.Offset), Drift: c.skew.Drift}
 	if err := k.c.host.call(ctx, onhost.VerbSkew, args, nil); err != nil {
 		return fmt.Errorf("%s: shift clock: %w", n.Name, err)
 	}
 	return nil
+}
+
+func (k *Clocks) noteSent(node string, at time.Time) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.sent[node] = at
+}
+
+// mayHaveStopped returns true if the agent may have sent SIGSTOP to a process of the node since some time.
+// It does that to change a clock, and to each new process while the clock is shifted.
+func (k *Clocks) mayHaveStopped(node string, since time.Time) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	_, isShifted := k.want[node]
+	ended, wasSent := k.sent[node]
+	return isShifted || wasSent && (ended.IsZero() || ended.After(since))
 }
 
 // reapply shifts the clock in a server's new container as the active faults
@@ -165,7 +185,7 @@ func askQuickest(ctx context.Context, node string, ask func(context.Context, str
 
 func (k *Clocks) readServerClock(ctx context.Context, n *Node) (cluster.ClockReading, error) {
 	var clock onhost.Clock
-	if err := k.c.host.call(ctx, onhost.VerbClock, onhost.Container{Container: n.ServerID()}, &clock); err != nil {
+	if err := k.c.host.call(ctx, onhost.VerbClock, k.c.Procs.container(n.Name, n.ServerID()), &clock); err != nil {
 		return cluster.ClockReading{}, fmt.Errorf("%s: read clock: %w", n.Name, err)
 	}
 	return cluster.ClockReading{Offset: time.Duration(clock.Offset)}, nil

@@ -135,6 +135,7 @@ type Cluster struct {
 	disk     DiskBacking
 	host     *hostAgent
 	thaw     *thawAgent
+	clients  *Node        // nil unless startClientsAgent was needed
 	holds    atomic.Int64 // counts the breakpoints
 	// direct is true once this process has exchanged packets with the nodes at their own addresses.
 	direct atomic.Bool
@@ -280,6 +281,14 @@ func (c *Cluster) findNode(name string) (*Node, error) {
 	return nil, fmt.Errorf("no node %s", name)
 }
 
+// portOf returns the port of a node's server, or 0 if it is unknown.
+func (c *Cluster) portOf(n *Node) int {
+	if len(n.spec.Ports) > 0 {
+		return n.spec.Ports[0]
+	}
+	return c.attached.Port
+}
+
 // forEachNode runs f for all nodes in parallel.
 func (c *Cluster) forEachNode(f func(*Node) error) error { return task.Each(c.Nodes, f) }
 
@@ -413,8 +422,8 @@ func (c *Cluster) detach() {
 	c.leases.Wait()
 	c.host.close()
 	c.thaw.close()
-	for _, n := range c.Nodes {
-		if n.agent != nil {
+	for _, n := range append([]*Node{c.clients}, c.Nodes...) {
+		if n != nil && n.agent != nil {
 			n.agent.Close()
 		}
 	}

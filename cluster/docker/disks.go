@@ -192,12 +192,20 @@ func (d *Disks) Damage(ctx context.Context, node string, w cluster.Damage) ([]st
 	if err != nil {
 		return nil, fmt.Errorf("%s: damage files: %w", node, err)
 	}
-	args := onhost.Damage{Volume: n.volumes[0].name, Files: w.Files, Flips: w.Flips, Truncate: w.Truncate, Seed: w.Seed}
-	var did []string
-	if err := d.c.host.call(ctx, onhost.VerbDamage, args, &did); err != nil {
-		return did, fmt.Errorf("%s: damage files: %w", node, err)
+	// The seed chooses a data folder. If no file there fits, the next one gets its turn.
+	data := n.volumes[:len(n.volumes)-n.spec.Server.OtherVolumes]
+	var errs []error
+	for i := range uint64(len(data)) {
+		v := data[(w.Seed+i)%uint64(len(data))]
+		args := onhost.Damage{Volume: v.name, Files: w.Files, Flips: w.Flips, Truncate: w.Truncate, Seed: w.Seed}
+		var did []string
+		err := d.c.host.call(ctx, onhost.VerbDamage, args, &did)
+		if err == nil {
+			return did, nil
+		}
+		errs = append(errs, fmt.Errorf("%s: damage files in %s: %w", node, v.target, err))
 	}
-	return did, nil
+	return nil, errors.Join(errs...)
 }
 
 // Probe implements cluster.Disks. Probe uses the mount of the server's own
@@ -224,7 +232,6 @@ func (d *Disks) Probe(ctx context.Context, node string) (cluster.DiskReport, err
 }
 
 // dataNode returns a node with at least one data volume that capstan created.
-// Probe and Damage use the first volume.
 func (d *Disks) dataNode(node string) (*Node, error) {
 	n, err := d.c.findNode(node)
 	if err == nil && len(n.volumes) == 0 {

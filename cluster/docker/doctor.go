@@ -44,13 +44,13 @@ func (e *Engine) Facts(ctx context.Context) (Facts, error) {
 // there is always something to damage.
 const testServer = `trap 'exit 0' TERM; date > /data/first; while :; do date > /data/pulse; sleep 0.1 & wait $!; done`
 
-// StartTestCluster starts two small nodes, on which `capstan doctor` tests the faults.
+// StartTestCluster starts three small nodes, on which `capstan doctor` tests the faults.
 func (e *Engine) StartTestCluster(ctx context.Context, runID string, disk DiskBacking) (*Cluster, error) {
 	image, err := e.EnsureImage(ctx, HolderImage())
 	if err != nil {
 		return nil, err
 	}
-	nodes := BareNodes(2)
+	nodes := BareNodes(3)
 	for i := range nodes {
 		nodes[i].Ports = []int{testPort}
 		nodes[i].Server = &Server{

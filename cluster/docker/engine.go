@@ -163,7 +163,7 @@ func findHost() string {
 		return h
 	}
 	home, _ := os.UserHomeDir()
-	if h := contextHost(home); h != "" {
+	if h := contextHost(); h != "" {
 		return h
 	}
 	sockets := []string{
@@ -185,11 +185,8 @@ func findHost() string {
 // contextHost returns the engine's address from the current Docker context, or
 // an empty string. Docker Desktop and similar products announce their address
 // this way.
-func contextHost(home string) string {
-	dir := os.Getenv("DOCKER_CONFIG")
-	if dir == "" {
-		dir = filepath.Join(home, ".docker")
-	}
+func contextHost() string {
+	dir := configDir()
 	name := os.Getenv("DOCKER_CONTEXT")
 	if name == "" {
 		var config struct{ CurrentContext string }

@@ -39,6 +39,8 @@ type hostAgent struct {
 
 var refusedCapability = regexp.MustCompile(`(?i)SYS_ADMIN|capabilit|\bcap(s|set)\b`)
 
+var noPropagation = regexp.MustCompile(`not a shared|propagation`)
+
 // ensureRunning returns the agent, and starts one if none is running. If an
 // agent has died, its faults may have ended. Then the next call of takeLapse
 // returns an error.
@@ -74,6 +76,10 @@ func (h *hostAgent) ensureRunning(ctx context.Context) (*agent.Pipe, error) {
 	case h.c.e.isRootless(ctx):
 		return nil, fmt.Errorf("the engine runs without root and does not show capstan the servers' processes and disks; "+
 			"this needs an engine with root: start host agent: %w", err)
+	case h.c.disk.backed() && noPropagation.MatchString(err.Error()):
+		return nil, &Error{Doing: "mount disks of the kind " + string(h.c.disk), Err: err,
+			Advice: "this engine passes no mounts between containers, which crash and the disk faults need; " +
+				"kill and disk-damage work with `--disk plain`"}
 	}
 	return nil, fmt.Errorf("start host agent: %w", err)
 }
@@ -177,7 +183,6 @@ func (h *hostAgent) containerConfig() *container.HostConfig {
 	if h.c.disk.backed() || !h.noAdmin {
 		config.CapAdd = append(config.CapAdd, "SYS_ADMIN")
 	}
-	propagation := mount.PropagationRSlave
 	switch h.c.disk {
 	case DiskLoop:
 		config.Devices = []container.DeviceMapping{device("/dev/loop-control")}
@@ -187,16 +192,16 @@ func (h *hostAgent) containerConfig() *container.HostConfig {
 	}
 	if h.c.disk.backed() {
 		config.CapAdd = append(config.CapAdd, "MKNOD")
-		propagation = mount.PropagationRShared
 	}
 	for _, n := range h.c.Nodes {
 		for _, v := range n.volumes {
-			h.c.e.mountFolder(config, path.Dir(v.mountpoint), path.Join(onhost.VolumesDir, v.name), propagation)
-			if v.behind != "" {
-				config.Mounts = append(config.Mounts, mount.Mount{
-					Type: mount.TypeVolume, Source: v.behind, Target: path.Join(onhost.BackDir, v.name),
-				})
+			folder := path.Join(onhost.VolumesDir, v.name)
+			if v.behind == "" { // by name, because not every engine propagates mounts
+				config.Mounts = append(config.Mounts, mount.Mount{Type: mount.TypeVolume, Source: v.name, Target: path.Join(folder, "_data")})
+				continue
 			}
+			h.c.e.mountFolder(config, path.Dir(v.mountpoint), folder, mount.PropagationRShared)
+			config.Mounts = append(config.Mounts, mount.Mount{Type: mount.TypeVolume, Source: v.behind, Target: path.Join(onhost.BackDir, v.name)})
 		}
 	}
 	return config

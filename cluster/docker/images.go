@@ -22,13 +22,18 @@ import (
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/build"
 	"github.com/docker/docker/api/types/image"
+	"github.com/docker/docker/api/types/registry"
 
 	"github.com/capstan-dev/capstan/cluster"
 )
 
 // pullSilence is how long a pull may be without progress. An unreachable
-// registry must not delay the local build for minutes.
-const pullSilence = 20 * time.Second
+// registry must not delay the local build for minutes, but the engine needs 30 s to give up a dead mirror.
+// If nothing can be built instead, onlyPullSilence applies.
+const (
+	pullSilence     = 40 * time.Second
+	onlyPullSilence = 5 * time.Minute
+)
 
 // ErrNoImage means that an image could neither be pulled nor built.
 var ErrNoImage = errors.New("image is not available")
@@ -79,6 +84,29 @@ type ImageFacts = cluster.ImageFacts
 
 // EnsureImage pulls or builds an image unless it is present.
 func (e *Engine) EnsureImage(ctx context.Context, img Image) (ImageFacts, error) {
+	f, err := e.getImage(ctx, img)
+	if err == nil {
+		f.InsteadOf = e.replacedImage(ctx, img)
+	}
+	return f, err
+}
+
+// replacedImage returns the official image if capstan's own is used in its place. That is no news
+// if the user has asked for capstan's images, and this one has the same release.
+func (e *Engine) replacedImage(ctx context.Context, img Image) string {
+	if img.Base != nil {
+		return e.replacedImage(ctx, *img.Base)
+	}
+	s, err := e.ImageStatus(ctx, img)
+	series := strings.TrimPrefix(img.Ref[strings.LastIndex(img.Ref, ":")+1:], "v")
+	isAsked := e.Images == Local && strings.HasPrefix(strings.TrimPrefix(img.Version, "v")+".", series+".")
+	if err != nil || s.Local == "" || s.Present != s.Local || isAsked {
+		return ""
+	}
+	return img.Ref
+}
+
+func (e *Engine) getImage(ctx context.Context, img Image) (ImageFacts, error) {
 	img, err := e.pinBase(ctx, img)
 	if err != nil {
 		return ImageFacts{}, err
@@ -100,11 +128,14 @@ func (e *Engine) EnsureImage(ctx context.Context, img Image) (ImageFacts, error)
 	var causes []error
 	if official != "" {
 		e.log.Info("pull image", "image", official)
-		if err := e.pullImage(ctx, official); err == nil {
+		err := e.pullImage(ctx, official, local != "")
+		if err == nil {
 			return e.inspectImage(ctx, official, "pulled")
-		} else {
-			causes = append(causes, fmt.Errorf("pull %s: %w", official, err))
-			e.log.Info("could not pull the image", "image", official, "cause", err)
+		}
+		causes = append(causes, fmt.Errorf("pull %s: %w", official, err))
+		e.log.Info("could not pull the image", "image", official, "cause", err)
+		if advice := registryAdvice(causes); advice != "" && local != "" {
+			e.log.Warn(advice)
 		}
 	}
 	if local != "" {
@@ -149,10 +180,13 @@ func (e *Engine) candidates(img Image) (official, local string, archive []byte, 
 }
 
 func noImageError(img Image, causes []error) error {
+	if len(causes) == 0 && img.Ref != "" {
+		causes = append(causes, errors.New("the engine does not have it, and CAPSTAN_IMAGES=local forbids a pull"))
+	}
 	if len(causes) == 0 {
 		causes = append(causes, errors.New("it cannot be built locally, and no official image is configured"))
 	}
-	name := cmp.Or(img.Ref, img.Name)
+	name := cmp.Or(img.Ref, img.Name, "of the servers")
 	_, byUser := applyUserImage(img)
 	if byUser {
 		name += ", which " + img.Variable + " asks for"
@@ -173,6 +207,7 @@ func noImageError(img Image, causes []error) error {
 		advice = "capstan cannot build a chosen release of this image, so only a registry has it. " +
 			"--image IMAGE names any image that this engine has; `capstan images import FILE` loads one that was exported where there is a registry."
 	}
+	advice = cmp.Or(registryAdvice(causes), advice)
 	return &Error{Doing: "get image " + name, Err: fmt.Errorf("%w: %w", ErrNoImage, errors.Join(causes...)), Advice: advice}
 }
 
@@ -240,18 +275,26 @@ func (e *Engine) inspectImage(ctx context.Context, ref, origin string) (ImageFac
 	return f, nil
 }
 
-func (e *Engine) pullImage(ctx context.Context, ref string) error {
+func (e *Engine) pullImage(ctx context.Context, ref string, canBuild bool) error {
+	var options image.PullOptions
+	if login, found := e.login(ctx, ref); found {
+		options.RegistryAuth, _ = registry.EncodeAuthConfig(login) // it has only texts
+	}
+	patience := onlyPullSilence
+	if canBuild {
+		patience = pullSilence
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	silence := time.AfterFunc(pullSilence, func() {
-		cancel(fmt.Errorf("no progress from the registry for %v", pullSilence))
+	silence := time.AfterFunc(patience, func() {
+		cancel(fmt.Errorf("no progress from the registry for %v", patience))
 	})
 	defer silence.Stop()
-	body, err := e.api.ImagePull(ctx, ref, image.PullOptions{})
+	body, err := e.api.ImagePull(ctx, ref, options)
 	if err == nil {
 		defer body.Close()
 		err = readProgress(body, func(at string) {
-			silence.Reset(pullSilence)
+			silence.Reset(patience)
 			e.log.Debug("pull image", "image", ref, "at", at)
 		})
 	}
@@ -280,16 +323,18 @@ func (e *Engine) buildWithBase(ctx context.Context, img Image, ref string, archi
 			return err
 		}
 	}
-	return e.build(ctx, ref, archive, args)
+	return e.build(ctx, ref, img.Files, archive, args)
 }
 
 // build builds an image with the classic builder, which every engine has. build
 // uses the host's network for package managers, because on some machines
 // containers on a bridge cannot reach the internet.
-func (e *Engine) build(ctx context.Context, ref string, archive []byte, args map[string]*string) error {
+func (e *Engine) build(ctx context.Context, ref string, files fs.FS, archive []byte, args map[string]*string) error {
+	all := e.proxyArgs()
+	maps.Copy(all, args)
 	resp, err := e.api.ImageBuild(ctx, bytes.NewReader(archive), build.ImageBuildOptions{
 		Tags: []string{ref}, Version: build.BuilderV1, NetworkMode: "host",
-		Remove: true, ForceRemove: true, BuildArgs: args,
+		Remove: true, ForceRemove: true, BuildArgs: all, AuthConfigs: e.loginsFor(ctx, files),
 	})
 	if err != nil {
 		return err
@@ -312,6 +357,7 @@ var (
 // message is one of the engine's messages about a pull or a build.
 type message struct {
 	ID, Stream, Status, Error string
+	ErrorDetail               struct{ Message string }
 	ProgressDetail            struct{ Current, Total int64 }
 }
 
@@ -353,8 +399,8 @@ func readProgress(r io.Reader, step func(at string)) error {
 		}
 		at = cmp.Or(layers.describe(m), at)
 		step(at)
-		if m.Error != "" {
-			return withOutput(failedCommand.ReplaceAllString(m.Error, "a step of the build ended with exit code $1"), lines)
+		if text := cmp.Or(m.ErrorDetail.Message, m.Error); text != "" {
+			return withOutput(failedCommand.ReplaceAllString(text, "a step of the build ended with exit code $1"), lines)
 		}
 		if strings.HasPrefix(m.Stream, "Step ") { // the output of earlier steps does not explain an error
 			lines = nil

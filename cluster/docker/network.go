@@ -2,6 +2,7 @@ package docker
 
 import (
 	"context"
+	"net/netip"
 
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/cluster/internal/agent/links"
@@ -20,6 +21,8 @@ type linkControl interface {
 	Mechanisms() []string
 	// Timings returns the timing of each successful Apply, in order.
 	Timings() []Timing
+	Answers(ctx context.Context, node string) (map[netip.AddrPort]uint64, error)
+	Bypasses(context.Context) (map[cluster.Link]netip.AddrPort, error)
 }
 
 // Timing records how long it took to apply one state of the links.
@@ -43,9 +46,12 @@ func (c *Cluster) waitForLinks(ctx context.Context, v6 bool) error {
 		return err
 	}
 	err := c.links.ListenForClients(ctx)
+	c.direct.Store(err == nil && c.e.ssh == nil && !c.e.isRemote())
+	if err != nil && !c.e.isRootless(ctx) { // without root, published ports may lead past the node's rules
+		err = c.startClientsAgent(ctx)
+	}
 	if err != nil {
 		c.log.Info("the links between clients and nodes cannot be probed", "cause", err)
 	}
-	c.direct.Store(err == nil && c.e.ssh == nil && !c.e.isRemote())
 	return nil
 }

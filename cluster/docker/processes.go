@@ -178,8 +178,7 @@ func (p *Processes) freeze(ctx context.Context, node, verb string, want cluster.
 // freezeTries is the maximum number of attempts to freeze or resume a server.
 const freezeTries = 10
 
-// Suspend implements cluster.Processes. Suspend stops only the server process
-// of the container, see onhost.Process.
+// Suspend implements cluster.Processes. See onhost.VerbSuspend.
 func (p *Processes) Suspend(ctx context.Context, node string) error {
 	return p.signal(ctx, node, "suspend", onhost.VerbSuspend)
 }
@@ -214,10 +213,18 @@ func (p *Processes) signal(ctx context.Context, node, verb, request string) erro
 	if request == onhost.VerbContinue {
 		defer p.c.e.api.want(id, wantRunning)
 	}
-	if err := p.c.host.call(ctx, request, onhost.Container{Container: id}, nil); err != nil {
+	if err := p.c.host.call(ctx, request, p.container(node, id), nil); err != nil {
 		return fmt.Errorf("%s: %s server: %w", node, verb, err)
 	}
 	return nil
+}
+
+func (p *Processes) container(node, id string) onhost.Container {
+	c := onhost.Container{Container: id}
+	if n, err := p.c.findNode(node); err == nil {
+		c.Port = p.c.portOf(n)
+	}
+	return c
 }
 
 // State implements cluster.Processes.
@@ -267,7 +274,7 @@ func (p *Processes) runningState(ctx context.Context, node, id string) (cluster.
 		return cluster.Running, nil
 	}
 	var process onhost.Process
-	if err := a.Call(ctx, onhost.VerbProcess, onhost.Container{Container: id}, &process); err != nil {
+	if err := a.Call(ctx, onhost.VerbProcess, p.container(node, id), &process); err != nil {
 		return "", fmt.Errorf("%s: check the server process: %w", node, err)
 	}
 	switch {

@@ -44,19 +44,19 @@ type programCache struct {
 
 // program returns the agent's program, which is usually capstan itself.
 func (e *Engine) program(ctx context.Context) (program, error) {
-	e.agent.once.Do(func() { e.agent.p, e.agent.err = e.findProgram(ctx) })
+	e.agent.once.Do(func() { e.agent.p, e.agent.err = e.findProgram(ctx, smallAgent) })
 	return e.agent.p, e.agent.err
 }
 
-func (e *Engine) findProgram(ctx context.Context) (program, error) {
+func (e *Engine) findProgram(ctx context.Context, command string) (program, error) {
 	file := os.Getenv(envAgent)
 	if file == "" {
 		var err error
-		file, err = e.ownProgram(ctx)
+		file, err = e.ownProgram(ctx, command)
 		if err != nil {
 			return program{}, &Error{
 				Doing: "find a program for the agents", Err: err,
-				Advice: "set " + envAgent + " to a capstan built for the engine: CGO_ENABLED=0 GOOS=linux go build ./cmd/capstan",
+				Advice: "install Go, or set " + envAgent + " to the capstan of the same release for Linux",
 			}
 		}
 	}
@@ -75,25 +75,33 @@ func (e *Engine) findProgram(ctx context.Context) (program, error) {
 }
 
 // ownProgram returns the executable of this process, if the engine can run it
-// as an agent.
-func (e *Engine) ownProgram(ctx context.Context) (string, error) {
+// as an agent. Otherwise it finds or builds the command for the engine.
+func (e *Engine) ownProgram(ctx context.Context, command string) (string, error) {
 	facts, err := e.Facts(ctx)
 	if err != nil {
 		return "", err
 	}
-	arch := map[string]string{"x86_64": "amd64", "aarch64": "arm64"}[facts.Arch]
+	arch := cmp.Or(map[string]string{"x86_64": "amd64", "aarch64": "arm64"}[facts.Arch], runtime.GOARCH)
 	info, known := debug.ReadBuildInfo()
 	isCapstan := known && path.Base(info.Path) == "capstan"
 	if !isCapstan && flag.Lookup("test.v") != nil { // a test
-		return buildAgent(ctx, cmp.Or(arch, runtime.GOARCH))
+		file, err := cacheFile("agent-linux-" + arch)
+		if err != nil {
+			return "", err
+		}
+		return file, buildAgent(ctx, ".", smallAgent, arch, file)
 	}
-	if runtime.GOOS != "linux" || arch != "" && arch != runtime.GOARCH {
+	if runtime.GOOS != "linux" || arch != runtime.GOARCH {
 		if own, err := os.Executable(); err == nil { // the archives for macOS have the program for Linux beside capstan
 			if beside := filepath.Join(filepath.Dir(own), "capstan-linux-"+arch); exists(beside) {
 				return beside, nil
 			}
 		}
-		return "", fmt.Errorf("this capstan is for %s/%s, the engine runs linux/%s", runtime.GOOS, runtime.GOARCH, facts.Arch)
+		file, err := e.crossBuild(ctx, command, arch)
+		if err != nil {
+			return "", fmt.Errorf("this capstan is for %s/%s, and the engine runs linux/%s: %w", runtime.GOOS, runtime.GOARCH, arch, err)
+		}
+		return file, nil
 	}
 	if !isCapstan {
 		return "", errors.New("this program is not capstan")
@@ -104,26 +112,6 @@ func (e *Engine) ownProgram(ctx context.Context) (string, error) {
 		return own, nil
 	}
 	return os.Executable()
-}
-
-// buildAgent builds the agent's program with the go command. Only tests use
-// buildAgent.
-func buildAgent(ctx context.Context, arch string) (string, error) {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	file := filepath.Join(cache, "capstan", "agent-linux-"+arch)
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-		return "", err
-	}
-	made := fmt.Sprintf("%s.%d", file, os.Getpid())
-	build := exec.CommandContext(ctx, "go", "build", "-o", made, "github.com/capstan-dev/capstan/cmd/capstan-agent")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build the agent: %w: %s", err, out)
-	}
-	return file, os.Rename(made, file)
 }
 
 func exists(file string) bool {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/distribution/reference"
+	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 )
@@ -76,7 +77,7 @@ func publishedVersions(ctx context.Context, img Image) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("image %q: %w", img.Ref, err)
 	}
-	return remote.List(repository, remote.WithContext(ctx))
+	return remote.List(repository, remote.WithContext(ctx), remote.WithAuthFromKeychain(authn.DefaultKeychain))
 }
 
 var release = regexp.MustCompile(`^v?\d+(\.\d+)*$`)

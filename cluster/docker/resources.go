@@ -132,8 +132,8 @@ func (r *Resources) Usage(ctx context.Context, node string) (u cluster.Usage, er
 	if err != nil {
 		return fail(err)
 	}
-	u.CPULimit = now.CPUs
-	if now.Memory > 0 { // Podman reports the limit from the start of the container
+	u.CPULimit, u.Squeezes = now.CPUs, max(u.Squeezes, now.Squeezes) // on cgroup v2, the engine counts only kills
+	if now.Memory > 0 {                                              // Podman reports the limit from the start of the container
 		u.MemoryLimit = now.Memory
 	}
 	return u, nil

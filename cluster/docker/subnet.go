@@ -2,11 +2,14 @@ package docker
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"math/bits"
 	"net"
 	"net/netip"
+	"os"
 	"strings"
 
 	"github.com/docker/docker/api/types/network"
@@ -120,8 +123,24 @@ func (e *Engine) takenSubnets(ctx context.Context) ([]netip.Prefix, error) {
 		for _, a := range addrs {
 			add(a.String())
 		}
+		routes, _ := os.ReadFile("/proc/net/route") // only Linux has it
+		taken = append(taken, routedSubnets(string(routes))...)
 	}
 	return taken, nil
+}
+
+// routedSubnets reads the kernel's table of routes, so that a run hides no part of a VPN.
+// It leaves out routes that are so wide that no subnet would remain.
+func routedSubnets(table string) (all []netip.Prefix) {
+	for line := range strings.Lines(table) {
+		var skip string
+		var to, mask uint32
+		_, err := fmt.Sscanf(line, "%s %x %s %s %s %s %s %x", &skip, &to, &skip, &skip, &skip, &skip, &skip, &mask)
+		if length := bits.OnesCount32(mask); err == nil && length > 9 {
+			all = append(all, netip.PrefixFrom(netip.AddrFrom4([4]byte(binary.NativeEndian.AppendUint32(nil, to))), length))
+		}
+	}
+	return all
 }
 
 func overlaps(p netip.Prefix, taken []netip.Prefix) bool {

@@ -180,7 +180,7 @@ func (w *serverWatch) watchProcesses(ctx context.Context) {
 	pids := map[string]int{} // by container
 	for task.Sleep(ctx, processEvery) == nil {
 		for _, n := range w.c.Nodes {
-			id := n.ServerID()
+			id, looked := n.ServerID(), time.Now()
 			state := processState(pids[id], id)
 			if state == 0 && id != "" { // the server has another process now, or none
 				if s, err := w.c.e.state(ctx, id); err == nil && s.Running {
@@ -188,9 +188,11 @@ func (w *serverWatch) watchProcesses(ctx context.Context) {
 				}
 				continue
 			}
+			isOurs := w.c.e.api.wantedAt(id, looked) != wantRunning || w.c.e.api.wantedAt(id, time.Now()) != wantRunning ||
+				w.c.Clocks.mayHaveStopped(n.Name, looked)
 			w.mu.Lock()
 			was := w.stopped[n.Name]
-			is := state == 'T' && (was || w.c.e.api.wantedAt(id, time.Now()) == wantRunning)
+			is := state == 'T' && (was || !isOurs)
 			w.stopped[n.Name] = is
 			w.mu.Unlock()
 			switch {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -66,9 +67,14 @@ func addressOf(p *core.Pod) netip.Addr {
 	return first
 }
 
+// The kubelet tries a pull again after 10 s, and after 20 more. That helps only if the registry was busy.
+const pullPatience = 45 * time.Second
+
+var passingPull = regexp.MustCompile(`(?i)cannot pull.*(back-off|timeout|too ?many ?requests|QPS exceeded|reset by peer|EOF|\b50[0234]\b)`)
+
 // awaitRunning waits until containers of a pod run, and returns the pod.
 func (w *podWatch) awaitRunning(ctx context.Context, p *core.Pod, containers ...string) (*core.Pod, error) {
-	seen, told := w.now().same(p) != nil, ""
+	seen, told, began := w.now().same(p) != nil, "", time.Now()
 	err := w.await(ctx, func(all podSet) (bool, error) {
 		now := all.same(p)
 		if now == nil && !seen {
@@ -88,7 +94,7 @@ func (w *podWatch) awaitRunning(ctx context.Context, p *core.Pod, containers ...
 		}
 		for _, name := range containers {
 			if err := w.c.whyStuck(p, name); err != nil {
-				return true, err
+				return time.Since(began) > pullPatience || !passingPull.MatchString(err.Error()), err
 			}
 		}
 		for _, name := range containers {
@@ -120,19 +126,23 @@ func (c *Client) whyStuck(p *core.Pod, container string) error {
 		return errors.New(p.Status.Message)
 	}
 	for _, s := range p.Status.InitContainerStatuses {
-		if p.Labels[labelCluster] != "" && s.Name != container && (s.State.Terminated == nil || s.State.Terminated.ExitCode != 0) {
-			return c.whyStuck(p, s.Name)
+		isDone := s.State.Terminated != nil && s.State.Terminated.ExitCode == 0
+		if err := c.whyFailed(s); err != nil && !isDone && p.Labels[labelCluster] != "" {
+			return err
 		}
 	}
-	s := statusOf(p, container)
+	return c.whyFailed(statusOf(p, container))
+}
+
+func (c *Client) whyFailed(s core.ContainerStatus) error {
 	if end := s.State.Terminated; end != nil {
-		return c.adviseImage(s, fmt.Errorf("its container %s has ended with exit code %d: %s", container, end.ExitCode, strings.TrimSpace(cmp.Or(end.Message, end.Reason))))
+		return c.adviseImage(s, fmt.Errorf("its container %s has ended with exit code %d: %s", s.Name, end.ExitCode, strings.TrimSpace(cmp.Or(end.Message, end.Reason))))
 	}
 	switch waiting := cmp.Or(s.State.Waiting, &core.ContainerStateWaiting{}); waiting.Reason {
 	case "ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName":
 		return c.adviseImage(s, fmt.Errorf("%w %s: %s", ErrPull, s.Image, waiting.Message))
 	case "CreateContainerConfigError", "CreateContainerError", "RunContainerError":
-		return fmt.Errorf("its container %s cannot start: %s", container, waiting.Message)
+		return fmt.Errorf("its container %s cannot start: %s", s.Name, waiting.Message)
 	}
 	return nil
 }
@@ -141,7 +151,8 @@ const imageAdvice = "`capstan images agent REGISTRY/NAME` builds the image of th
 
 // adviseImage adds advice to an error that the image of the agents may have caused.
 func (c *Client) adviseImage(s core.ContainerStatus, err error) error {
-	if s.Name == serverContainer {
+	isAgent := slices.Contains([]string{installContainer, linksContainer, clientsContainer}, s.Name) || strings.HasPrefix(s.Name, "capstan-")
+	if !isAgent {
 		return err
 	}
 	return &cluster.Error{Doing: "start an agent", Err: errors.New(err.Error()), Advice: imageAdvice}

@@ -257,7 +257,7 @@ func (a *Attached) join(ctx context.Context, n *podNode) error {
 	if err != nil {
 		return err
 	}
-	pipe, err := a.joinLinks(ctx, n.name, p, container.Name)
+	pipe, err := a.joinLinks(ctx, n.name, a.spec.Port, p, container.Name)
 	if err != nil {
 		return err
 	}

@@ -75,7 +75,7 @@ func (c *Client) removeLeftRules(ctx context.Context, selector string) (removed 
 		}
 		p, err := w.awaitRunning(ctx, p, e.Name)
 		if err == nil {
-			_, err = s.joinLinks(ctx, p.Name, p, e.Name)
+			_, err = s.joinLinks(ctx, p.Name, 0, p, e.Name)
 		}
 		return err
 	})

@@ -29,6 +29,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/apimachinery/pkg/version"
+	_ "k8s.io/client-go/plugin/pkg/client/auth/oidc" // as in kubectl
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/remotecommand"
@@ -57,6 +58,7 @@ type Client struct {
 	Host, Version string
 
 	inCluster bool // true if this process runs in a pod of this cluster, and makes all calls itself
+	options   podOptions
 	config    *rest.Config
 	api       *rest.RESTClient
 	log       *slog.Logger
@@ -65,7 +67,11 @@ type Client struct {
 // Connect connects to the cluster that kubectl would use, or to the one in which
 // this process runs. log may be nil.
 func Connect(ctx context.Context, where cluster.Kubernetes, log *slog.Logger) (*Client, error) {
-	c := &Client{Kubernetes: where, log: cmp.Or(log, slog.New(slog.DiscardHandler))}
+	options, err := readPodOptions()
+	if err != nil {
+		return nil, err
+	}
+	c := &Client{Kubernetes: where, options: options, log: cmp.Or(log, slog.New(slog.DiscardHandler))}
 	c.AgentImage = cmp.Or(c.AgentImage, os.Getenv(agentImageVariable), DefaultAgentImage)
 	c.ClientsFrom = max(c.ClientsFrom, 1)
 	if err := c.loadConfig(); err != nil {

@@ -25,7 +25,6 @@ const (
 	clientsContainer = "clients"
 	// jobTimeout is how long a Job may take to create its pod.
 	jobTimeout = 30 * time.Second
-	nobody     = 65534
 )
 
 // clientPod is the pod from which the clients connect to the nodes. So the links
@@ -107,15 +106,19 @@ func smallResources(memory string) core.ResourceRequirements {
 	}
 }
 
-// clientsSpec returns the pod of the clients, which needs no privileges.
-func (s *session) clientsSpec() core.PodSpec {
-	container := s.c.agentContainer(clientsContainer, pod.Links, &core.SecurityContext{
-		RunAsUser: new(int64(nobody)), RunAsNonRoot: new(true), AllowPrivilegeEscalation: new(false),
-		Capabilities:   &core.Capabilities{Drop: []core.Capability{"ALL"}},
-		SeccompProfile: &core.SeccompProfile{Type: core.SeccompProfileTypeRuntimeDefault},
+// clientsSpec returns the pod of the clients. It needs no privileges, and leaves its user to the platform.
+func (c *Client) clientsSpec() core.PodSpec {
+	container := c.agentContainer(clientsContainer, pod.Links, &core.SecurityContext{
+		AllowPrivilegeEscalation: new(false),
+		Capabilities:             &core.Capabilities{Drop: []core.Capability{"ALL"}},
+		SeccompProfile:           &core.SeccompProfile{Type: core.SeccompProfileTypeRuntimeDefault},
 	})
 	container.Resources = smallResources("1Gi")
-	spec := barePod(container)
+	return c.barePod(container)
+}
+
+func (s *session) clientsSpec() core.PodSpec {
+	spec := s.c.clientsSpec()
 	spec.Affinity = spreadOver(s.metadata("", cluster.Clients).Labels)
 	return spec
 }

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -92,10 +93,14 @@ func (c *Client) explainRefusal(doing string, err error) error {
 	return fmt.Errorf("%s: %w", doing, err)
 }
 
-// CheckAdmission asks by a dry run whether the namespace admits a pod with an agent.
+// CheckAdmission asks by dry runs whether the namespace admits a pod with an agent, and that of the clients.
 func (c *Client) CheckAdmission(ctx context.Context) error {
-	p := &core.Pod{ObjectMeta: meta.ObjectMeta{GenerateName: "capstan-"}, Spec: c.nodeSpec(cluster.NodeSpec{Name: "n1", Server: &cluster.Server{Image: c.AgentImage}}, nil)}
-	return c.explainRefusal("create a pod with an agent", send(ctx, c.pods(c.api.Post()).Param("dryRun", meta.DryRunAll), p, nil))
+	try := func(what string, spec core.PodSpec) error {
+		p := &core.Pod{ObjectMeta: c.options.addToMetadata(meta.ObjectMeta{GenerateName: "capstan-"}), Spec: spec}
+		return c.explainRefusal("create "+what, send(ctx, c.pods(c.api.Post()).Param("dryRun", meta.DryRunAll), p, nil))
+	}
+	node := cluster.NodeSpec{Name: "n1", Server: &cluster.Server{Image: c.AgentImage}}
+	return cmp.Or(try("a pod with an agent", c.nodeSpec(node, nil)), try("the pod of the clients", c.clientsSpec()))
 }
 
 // CheckAttaching asks by a dry run whether a pod of the namespace may get an agent.

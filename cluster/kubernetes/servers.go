@@ -38,7 +38,9 @@ func (n *node) start(ctx context.Context) error {
 	n.mu.Lock()
 	s := n.server
 	n.mu.Unlock()
-	return n.call(ctx, pod.VerbStart, pod.Server{Command: slices.Concat(s.Entrypoint, s.Cmd), Env: s.Env, User: s.User, StopSignal: s.StopSignal, Folders: s.Volumes}, nil)
+	return n.call(ctx, pod.VerbStart, pod.Server{
+		Command: slices.Concat(s.Entrypoint, s.Cmd), Env: s.Env, User: s.User, StopSignal: s.StopSignal, Folders: s.Volumes, Port: n.port,
+	}, nil)
 }
 
 func (n *node) put(ctx context.Context, f cluster.File) (err error) {

@@ -103,16 +103,16 @@ func (s *session) clientsError() error {
 }
 
 func (s *session) metadata(name, role string) meta.ObjectMeta {
-	return meta.ObjectMeta{
+	return s.c.options.addToMetadata(meta.ObjectMeta{
 		Name: name, Labels: map[string]string{labelCluster: s.id, labelRole: role},
 		// The proxy of a service mesh would keep the Job from ending.
 		Annotations: map[string]string{annotationRun: s.run, "sidecar.istio.io/inject": "false", "linkerd.io/inject": "disabled"},
-	}
+	})
 }
 
 // barePod returns the settings that all pods of capstan have. Without a grace
 // period, a pod is removed even if its machine is dead.
-func barePod(containers ...core.Container) core.PodSpec {
+func (c *Client) barePod(containers ...core.Container) core.PodSpec {
 	spec := core.PodSpec{
 		Containers: containers, RestartPolicy: core.RestartPolicyNever, TerminationGracePeriodSeconds: new(int64(0)),
 		AutomountServiceAccountToken: new(false), EnableServiceLinks: new(false),
@@ -120,7 +120,7 @@ func barePod(containers ...core.Container) core.PodSpec {
 	for _, taint := range []string{core.TaintNodeNotReady, core.TaintNodeUnreachable} {
 		spec.Tolerations = append(spec.Tolerations, core.Toleration{Key: taint, Operator: core.TolerationOpExists, Effect: core.TaintEffectNoExecute, TolerationSeconds: new(int64(5))})
 	}
-	return spec
+	return c.options.addToSpec(spec)
 }
 
 func (s *session) keepPipe(a *agent.Pipe) {
@@ -130,12 +130,12 @@ func (s *session) keepPipe(a *agent.Pipe) {
 }
 
 // joinLinks makes a pod with a running agent a member of the network.
-func (s *session) joinLinks(ctx context.Context, node string, p *core.Pod, container string) (*agent.Pipe, error) {
+func (s *session) joinLinks(ctx context.Context, node string, port int, p *core.Pod, container string) (*agent.Pipe, error) {
 	a, err := s.attachAgent(ctx, node, p, container)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.links.AddMember(ctx, &linknet.Member{Name: node, IP: addressOf(p), Agent: a}); err != nil {
+	if _, err := s.links.AddMember(ctx, &linknet.Member{Name: node, IP: addressOf(p), Port: port, Agent: a}); err != nil {
 		a.Close()
 		return nil, &cluster.Error{Doing: "prepare the pod's iptables", Err: err, Advice: "the kernel of the machine needs nf_tables or ip_tables, and the image of the agents needs iptables"}
 	}

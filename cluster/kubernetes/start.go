@@ -23,8 +23,9 @@ import (
 )
 
 const (
-	serverContainer = "server"
-	linksContainer  = "links"
+	serverContainer  = "server"
+	installContainer = "install"
+	linksContainer   = "links"
 	// cpuRequest is the share of its limit that a server reserves. Servers are idle
 	// for most of a test.
 	cpuRequest = 0.1
@@ -39,6 +40,7 @@ type Cluster struct {
 
 type node struct {
 	name              string
+	port              int // 0 if it has none
 	pod               *core.Pod
 	links, supervisor *agent.Pipe
 
@@ -82,7 +84,7 @@ func (c *Client) startOnce(ctx context.Context, run string, nodes []cluster.Node
 		return nil, err
 	}
 	for _, n := range nodes {
-		k.nodes = append(k.nodes, &node{name: n.Name, server: *n.Server})
+		k.nodes = append(k.nodes, &node{name: n.Name, port: cmp.Or(n.Ports...), server: *n.Server})
 	}
 	if err := k.bringUp(ctx); err != nil {
 		return nil, errors.Join(err, s.close(ctx))
@@ -156,7 +158,7 @@ func (k *Cluster) createNode(ctx context.Context, n *node, owner *job) (err erro
 	}
 	return task.All(
 		func() (err error) {
-			n.links, err = k.joinLinks(ctx, n.name, n.pod, linksContainer)
+			n.links, err = k.joinLinks(ctx, n.name, n.port, n.pod, linksContainer)
 			return err
 		},
 		func() (err error) {
@@ -171,7 +173,7 @@ func (k *Cluster) createNode(ctx context.Context, n *node, owner *job) (err erro
 func (c *Client) nodeSpec(n cluster.NodeSpec, spread map[string]string) core.PodSpec {
 	mounts := []core.VolumeMount{{Name: "capstan", MountPath: pod.Folder}}
 	install := core.Container{
-		Name: "install", Image: c.AgentImage, ImagePullPolicy: core.PullIfNotPresent, VolumeMounts: mounts, Resources: smallResources("256Mi"),
+		Name: installContainer, Image: c.AgentImage, ImagePullPolicy: core.PullIfNotPresent, VolumeMounts: mounts, Resources: smallResources("256Mi"),
 		Command: []string{"sh", "-c", "cp -r " + program + "* " + pod.Folder}, TerminationMessagePolicy: core.TerminationMessageFallbackToLogsOnError,
 	}
 	links := c.linksContainer(linksContainer)
@@ -194,7 +196,7 @@ func (c *Client) nodeSpec(n cluster.NodeSpec, spread map[string]string) core.Pod
 	}
 	links.Env = []core.EnvVar{{Name: pod.OwnedVariable, Value: "true"}}
 	server.Env = links.Env
-	spec := barePod(links, server)
+	spec := c.barePod(links, server)
 	spec.Hostname, spec.InitContainers, spec.Volumes = n.Name, []core.Container{install}, volumes
 	spec.Affinity = spreadOver(spread)
 	return spec

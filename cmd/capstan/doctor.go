@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/harness"
 	"github.com/capstan-dev/capstan/harness/catalog/parts"
+	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/faultkinds"
 	"github.com/capstan-dev/capstan/nemesis"
 )
@@ -27,10 +29,10 @@ func (a *app) doctorCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Test which faults work on this machine",
-		Long: `Tests each kind of fault on two small nodes in the Docker engine. capstan starts the
-fault, measures that it works, heals it, and measures that it is gone. If a fault
-does not work on this machine, the output gives the reason. At the end, capstan
-removes the nodes.
+		Long: `Tests each kind of fault on three small nodes in the Docker engine. capstan starts the
+fault, measures that it works, heals it, and measures that it is gone. It also
+tries faults that overlap. If a fault does not work on this machine, the output
+gives the reason. At the end, capstan removes the nodes.
 
 With --on kubernetes, capstan first checks your rights, and prints the lines that your
 Role lacks.
@@ -57,7 +59,7 @@ Exit code 69 means that clusters or their networks do not work at all.`,
 	return cmd
 }
 
-// runDoctor shows facts about the engine, and then tries all faults on two
+// runDoctor shows facts about the engine, and then tries all faults on three
 // nodes.
 func (a *app) runDoctor(ctx context.Context) error {
 	eng, err := docker.Connect(ctx, nil)
@@ -127,7 +129,7 @@ func (a *app) tryFaults(ctx context.Context, eng *docker.Engine, disk docker.Dis
 	}
 	if err != nil {
 		if disk == docker.DiskPlain {
-			return fmt.Errorf("start two nodes: %w", err)
+			return fmt.Errorf("start three nodes: %w", err)
 		}
 		fmt.Fprintf(a.out, "\nno disks of kind %s: %v\n", disk, withHint(err))
 		return nil
@@ -155,7 +157,7 @@ func (a *app) tryEach(ctx context.Context, cl *cluster.Cluster, faults []string,
 		tried.add(text, verdict == "ok")
 		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\n", text, verdict, took, shorten(words))
 		if text == "partition" && verdict != "ok" {
-			err = fmt.Errorf("cut the network of two nodes: %s", words)
+			err = fmt.Errorf("cut the network of three nodes: %s", words)
 		}
 	}
 	return err
@@ -180,13 +182,21 @@ func faultsToTry(kinds []nemesis.Kind, c *cluster.Cluster, disk docker.DiskBacki
 	}
 	if disk == docker.DiskPlain {
 		all = append(all, extraFaults...)
+		all = append(all, "rate(1mbit, between=n1..n2)"+during+"delay(20ms, between=n1..n3)")
+		if c.Clocks != nil {
+			all = append(all, "clock(n1, offset=30s)"+during+"pause(n1)")
+		}
 	}
 	return all
 }
 
+// during joins two faults of which the first begins and ends while the second is in force.
+const during = " during "
+
 // tryFault injects a fault, heals it, and describes the measurements.
 func tryFault(ctx context.Context, c *cluster.Cluster, nem *nemesis.Nemesis, text string) (verdict, took, words string) {
-	f, err := nemesis.Parse(parts.Faults(), text)
+	inner, outer, isOverlap := strings.Cut(text, during)
+	f, err := nemesis.Parse(parts.Faults(), cmp.Or(outer, text))
 	if err != nil {
 		return "-", "", err.Error()
 	}
@@ -196,18 +206,22 @@ func tryFault(ctx context.Context, c *cluster.Cluster, nem *nemesis.Nemesis, tex
 	began := time.Now()
 	in, err := nem.Start(ctx, nem.Number(), f)
 	took = time.Since(began).Round(time.Millisecond).String()
+	verdict, words = "ok", in.Proof
+	if isOverlap && err == nil {
+		verdict, took, words = tryFault(ctx, c, nem, inner)
+	}
 	out, herr := nem.Heal(ctx, in.ID)
 	switch {
 	case err != nil:
 		return "no", took, err.Error()
 	case herr != nil:
 		return "no", took, "heal: " + herr.Error()
-	case !in.Proven:
+	case !in.Proven && in.State != history.Masked:
 		return "no", took, "not in force: " + in.Proof
 	case !out.Proven:
 		return "no", took, "not healed: " + out.Proof
 	}
-	return "ok", took, in.Proof
+	return verdict, took, words
 }
 
 const proofShown = 110

@@ -176,7 +176,7 @@ func (a *app) buildImages(ctx context.Context, e *docker.Engine, all []neededIma
 		case err == nil:
 			fmt.Fprintf(a.out, "%s\t%s\t%s\n", n.by, f.Ref, f.Origin)
 		case !n.wanted && n.Files == nil && errors.Is(err, docker.ErrNoImage) && os.Getenv(n.Variable) == "":
-			fmt.Fprintf(a.out, "%s\t%s\tleft out: it cannot be built here, and no registry gave it\n", n.by, n.Ref)
+			fmt.Fprintf(a.out, "%s\t%s\tleft out: it cannot be built here, and no registry gave it\n", n.by, cmp.Or(n.Ref, "-"))
 		default:
 			errs = append(errs, err)
 		}

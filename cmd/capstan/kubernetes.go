@@ -84,7 +84,7 @@ func (a *app) findPodPorts(where cluster.Kubernetes, selector string) ([]int, er
 }
 
 // runKubernetesDoctor checks the rights of the user, and then tries all faults on
-// two nodes.
+// three nodes.
 func (a *app) runKubernetesDoctor(ctx context.Context, where cluster.Kubernetes) (err error) {
 	k, err := kubernetes.Connect(ctx, where, a.logger())
 	if err != nil {
@@ -111,16 +111,16 @@ func (a *app) runKubernetesDoctor(ctx context.Context, where cluster.Kubernetes)
 	if forPods != nil || forTargets != nil {
 		return errors.New("capstan may not do everything that it needs in namespace " + k.Namespace)
 	}
-	nodes := docker.BareNodes(2)
+	nodes := docker.BareNodes(3)
 	for i := range nodes {
 		nodes[i].Server = &docker.Server{Name: "sleep", Image: k.AgentImage, Entrypoint: []string{"sleep", "infinity"}, Memory: 64 << 20, CPUs: 0.5}
 	}
 	c, err := k.Start(ctx, fmt.Sprintf("doctor-%d", time.Now().UnixNano()), nodes)
 	if err != nil {
-		return fmt.Errorf("start two nodes: %w", err)
+		return fmt.Errorf("start three nodes: %w", err)
 	}
 	defer func() { err = errors.Join(err, a.closeWith(c.Close)) }()
-	fmt.Fprintf(a.out, "agents    ok: %s\n\nfaults on two nodes\n", k.AgentImage)
+	fmt.Fprintf(a.out, "agents    ok: %s\n\nfaults on three nodes\n", k.AgentImage)
 	for _, line := range c.Mechanisms() {
 		fmt.Fprintf(a.out, "  %s\n", line)
 	}

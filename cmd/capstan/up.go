@@ -24,6 +24,7 @@ import (
 	"github.com/capstan-dev/capstan/harness/live"
 	"github.com/capstan-dev/capstan/internal/humanize"
 	"github.com/capstan-dev/capstan/internal/settings"
+	"github.com/capstan-dev/capstan/internal/startwatch"
 	"github.com/capstan-dev/capstan/nemesis"
 	"github.com/capstan-dev/capstan/plan"
 	"github.com/capstan-dev/capstan/targets"
@@ -114,6 +115,9 @@ func (a *app) startCluster(s harness.Experiment, name string) error {
 	a.warnIfUntried(s)
 	boot, cancel := context.WithTimeout(a.stop, s.Plan.BootTimeout)
 	defer cancel()
+	if s.Plan.BootTimeout == plan.Default().BootTimeout {
+		boot = startwatch.Enable(boot)
+	}
 	p := a.err.followRun("")
 	if s.Topology.Pods {
 		p.Phase("attaching to the pods of " + s.Plan.Target)

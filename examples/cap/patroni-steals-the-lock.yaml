@@ -2,8 +2,8 @@
 # cannot take the lease back unnoticed. Patroni 3.0 with etcd's v3 API can: if
 # it wakes up after its lease has expired, it writes its leader key without a
 # condition. So it replaces the new leader, whose writes are lost. Newer
-# releases of Patroni compare the key first. With an official PostgreSQL image,
-# the release of Patroni depends on the image's Debian. The bug only occurs if
+# releases of Patroni compare the key first. The level timing=fast
+# chooses Patroni 3.0. The bug only occurs if
 # the leader is paused at a certain point of its loop, in about half of the
 # attempts. So the plan pauses it several times.
 title: A paused leader steals the lock, and with it goes what its successor had acknowledged, in synchronous mode as well.

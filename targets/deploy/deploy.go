@@ -218,6 +218,9 @@ func (d *Deployment) noteImage(name string, f docker.ImageFacts, only bool) {
 	if f.ID != "" {
 		d.SetVersion(key+"-id", f.ID)
 	}
+	if f.InsteadOf != "" {
+		d.SetVersion(key+"-instead-of", f.InsteadOf)
+	}
 	if f.Digest != "" {
 		d.SetVersion(key+"-digest", f.Digest)
 	}

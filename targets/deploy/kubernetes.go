@@ -36,7 +36,11 @@ func (d *Deployment) startPods(ctx context.Context, c Config) error {
 		if err != nil || len(refs) == 0 {
 			return errors.Join(fmt.Errorf("there is no image of %s; --image names one", name), err)
 		}
-		preferred[name], last[name] = docker.ImageFacts{Ref: refs[0]}, docker.ImageFacts{Ref: refs[len(refs)-1]}
+		preferred[name] = docker.ImageFacts{Ref: refs[0]}
+		last[name] = preferred[name]
+		if len(refs) > 1 {
+			last[name] = docker.ImageFacts{Ref: refs[1], InsteadOf: refs[0]}
+		}
 	}
 	k, err := kubernetes.Connect(ctx, d.Spec.Kubernetes, d.Log)
 	if err != nil {

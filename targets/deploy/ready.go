@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/capstan-dev/capstan/internal/startwatch"
 )
 
 const (
@@ -28,8 +30,8 @@ func (e *notReadyError) Error() string { return e.node + ": " + e.err.Error() }
 func (e *notReadyError) Unwrap() error { return e.err }
 
 // Await waits until the system is ready, which means that the function `ask`
-// returns nil. Await returns an error when the context ends or a server is
-// dead. The error contains the last error that `ask` returned in time. If this
+// returns nil. Await returns an error when the context ends, a server is dead, or a first
+// start makes no progress. The error contains the last error that `ask` returned in time. If this
 // error names a node (see NotReady), the last log lines of the node are added.
 // If somebody else runs the system, Await does not call `ask`, but creates the
 // run's data.
@@ -40,6 +42,7 @@ func (d *Deployment) Await(ctx context.Context, ask func(context.Context) error)
 	tick := time.NewTicker(PollEvery)
 	defer tick.Stop()
 	tell := LogWaiting(d.Log)
+	watch := startwatch.Watch{Cluster: d.cluster, Tail: d.Containers.Tail, Log: d.Log}
 	var last error // the last error before the context ended
 	for {
 		err := ask(ctx)
@@ -52,6 +55,9 @@ func (d *Deployment) Await(ctx context.Context, ask func(context.Context) error)
 		tell(err)
 		if dead := d.Containers.Alive(ctx, d.Members()...); dead != nil && ctx.Err() == nil {
 			return d.blameSettings(ctx, fmt.Errorf("wait for %s: %w", d.target, dead))
+		}
+		if stuck := watch.Check(ctx, err); stuck != nil {
+			return fmt.Errorf("wait for %s: %w", d.target, stuck)
 		}
 		select {
 		case <-ctx.Done():

@@ -132,6 +132,7 @@ func scyllaNodes(spec targets.Spec, image string) []docker.NodeSpec {
 		nodes[i].Server = &docker.Server{
 			Name: "scylla", Image: image, Volumes: []string{"/var/lib/scylla"},
 			Cmd: []string{
+				"--listen-address=" + nodes[i].Name, // the image would take all addresses of the host for one
 				"--seeds=" + nodes[0].Name, "--smp=1", "--memory=512M", "--overprovisioned=1", "--developer-mode=1",
 				fmt.Sprintf("--alternator-port=%d", port), "--alternator-write-isolation=always_use_lwt",
 			},

@@ -54,7 +54,7 @@ func dialectOf(server string) dialect {
 func ofMariaDB() dialect {
 	return dialect{
 		image: docker.Image{
-			Ref: "mariadb:11.8", Variable: "CAPSTAN_MARIADB_IMAGE", Name: "capstan-mariadb", Files: imageFolder(), Version: "10.11",
+			Ref: "mariadb:11.8", Variable: "CAPSTAN_MARIADB_IMAGE", Name: "capstan-mariadb", Files: imageFolder(), Version: "11.8",
 		},
 		tuning:            []string{"innodb_log_file_size=32M"},
 		replicationTuning: []string{"sync_binlog=1", "gtid_strict_mode=1", "slave_net_timeout=4"},
@@ -84,7 +84,7 @@ func ofMariaDB() dialect {
 
 func ofMySQL() dialect {
 	return dialect{
-		image: packaged.Conda(docker.Image{Ref: "mysql:8.4", Variable: "CAPSTAN_MYSQL_IMAGE"}, "mysql-server", "9.6",
+		image: packaged.Conda(docker.Image{Ref: "mysql:8.4", Variable: "CAPSTAN_MYSQL_IMAGE"}, "mysql-server", "8.4",
 			"RUN useradd --system --home-dir /var/lib/mysql --create-home mysql"),
 		replicationTuning: []string{"sync_binlog=1", "replica_net_timeout=4"},
 		replication: []string{"--log-bin=binlog", "--log-replica-updates=1", "--gtid-mode=ON",

@@ -59,6 +59,9 @@ if [ -z "${NODES:-}" ]; then
 	exec "$server" $base $role "$@"
 fi
 
+provider=$(ls /usr/lib/galera/libgalera_smm.so /usr/lib/libgalera_smm.so /usr/lib64/galera*/libgalera_smm.so 2>/dev/null | head -n 1)
+set -- --wsrep-provider="${provider:?this image has no Galera}" "$@"
+
 # Galera only listens on IPv4, and uses the first address of a name.
 address() { getent ahostsv4 "$1" | sed -n '1s/ .*//p'; }
 all=

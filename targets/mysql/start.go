@@ -176,7 +176,7 @@ func (s *system) options(spec targets.Spec) []string {
 // galeraOptions returns the additional options of one node in a Galera cluster.
 func galeraOptions(node string) []string {
 	return []string{
-		"--default-storage-engine=InnoDB", "--wsrep-on=ON", "--wsrep-provider=/usr/lib/galera/libgalera_smm.so",
+		"--default-storage-engine=InnoDB", "--wsrep-on=ON",
 		"--wsrep-cluster-name=capstan", "--wsrep-node-name=" + node,
 	}
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/cluster/docker"
+	"github.com/capstan-dev/capstan/internal/startwatch"
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/deploy"
 )
@@ -61,7 +62,7 @@ func startStack(ctx context.Context, s *system, spec targets.Spec) (targets.Syst
 		return nil, err
 	}
 	st := &composeStack{s: s, engine: engine, keep: spec.Keep}
-	attach := docker.AttachSpec{RunID: spec.RunID, Services: s.project.services, Keep: spec.Keep}
+	attach := docker.AttachSpec{RunID: spec.RunID, Services: s.project.services, Port: s.port, Keep: spec.Keep}
 	running, err := engine.FindProject(ctx, s.project.content.Name, s.project.content.ComposeFiles)
 	if err == nil && running == "" {
 		running = "capstan-" + oddInNames.ReplaceAllString(strings.ToLower(spec.RunID), "-")
@@ -221,8 +222,9 @@ func (s *composeStack) Ready(ctx context.Context) error {
 		wait = limited
 	}
 	var dead error
-	err := s.awaitAll(wait, s.view.Nodes, func() {
-		dead = s.docker.Alive(ctx)
+	watch := startwatch.Watch{Cluster: s.view, Tail: s.docker.Tail, Log: s.spec.Log}
+	err := s.awaitAll(wait, s.view.Nodes, func(cause error) {
+		dead = cmp.Or(dead, s.docker.Alive(ctx), watch.Check(ctx, cause))
 		if dead != nil {
 			cancel()
 		}
@@ -289,7 +291,7 @@ func (s *composeStack) Close(ctx context.Context) (err error) {
 
 // awaitAll waits until all nodes are ready. After each failed attempt, awaitAll
 // calls the function failed.
-func (c *clients) awaitAll(ctx context.Context, nodes []string, failed func()) error {
+func (c *clients) awaitAll(ctx context.Context, nodes []string, failed func(error)) error {
 	tell := deploy.LogWaiting(c.spec.Log)
 	return deploy.Poll(ctx, deploy.PollEvery, func() error {
 		for _, n := range nodes {
@@ -298,7 +300,7 @@ func (c *clients) awaitAll(ctx context.Context, nodes []string, failed func()) e
 			cancel()
 			if err != nil {
 				tell(deploy.NotReady(n, err))
-				failed()
+				failed(deploy.NotReady(n, err))
 				return deploy.NotReady(n, err)
 			}
 		}

@@ -187,8 +187,8 @@ func (g group) nodeSpecs(all []group, spec targets.Spec, image docker.ImageFacts
 		v := g.variables(all, i)
 		server := &docker.Server{
 			Name: "server", Image: image.Ref, Files: g.content, Memory: g.memory,
-			Volumes: slices.Compact(slices.Sorted(slices.Values(slices.Concat(image.Volumes, g.data)))),
 		}
+		server.Volumes, server.OtherVolumes = volumesOf(g.data, image.Volumes)
 		for _, name := range slices.Sorted(maps.Keys(v)) {
 			server.Env = append(server.Env, "CAPSTAN_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_"))+"="+v[name])
 		}
@@ -213,6 +213,23 @@ func (g group) nodeSpecs(all []group, spec targets.Spec, image docker.ImageFacts
 		nodes = append(nodes, docker.NodeSpec{Name: name, Ports: ports, Server: server})
 	}
 	return nodes
+}
+
+// volumesOf returns first the folders with data, and then the other volumes of the image. Without the field data, any may have some.
+func volumesOf(data, ofImage []string) (all []string, others int) {
+	var rest []string
+	for _, folder := range slices.Concat(data, ofImage) {
+		folder = path.Clean(folder)
+		contains := func(outer string) bool { return strings.HasPrefix(folder+"/", path.Clean(outer)+"/") }
+		switch {
+		case slices.Contains(all, folder):
+		case len(data) == 0 || slices.ContainsFunc(data, contains):
+			all = append(all, folder)
+		default:
+			rest = append(rest, folder)
+		}
+	}
+	return append(all, rest...), len(rest)
 }
 
 // variables contains the values that commands and environments can

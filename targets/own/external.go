@@ -79,7 +79,7 @@ func (o *externalSystem) Ready(ctx context.Context) error {
 		wait, cancel = limitFirstAnswers(ctx)
 	}
 	defer cancel()
-	if err := o.awaitAll(wait, o.Cluster().Nodes, func() {}); err != nil {
+	if err := o.awaitAll(wait, o.Cluster().Nodes, func(error) {}); err != nil {
 		return fmt.Errorf("wait for %s: %w", o.s.shownEndpoints(), err)
 	}
 	o.answered = true

@@ -83,7 +83,7 @@ func (p *podSystem) Ready(ctx context.Context) error {
 	defer cancel()
 	err := p.pods.Await(wait)
 	if err == nil {
-		err = p.awaitAll(wait, p.view.Nodes, func() {})
+		err = p.awaitAll(wait, p.view.Nodes, func(error) {})
 	}
 	if err != nil {
 		return fmt.Errorf("wait for the pods with %s: %w", p.s.pods, err)

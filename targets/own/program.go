@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/capstan-dev/capstan/internal/startwatch"
 	"github.com/capstan-dev/capstan/targets"
 )
 
@@ -69,7 +70,7 @@ func (c *clients) startProgram(node string) (*program, error) {
 		return nil, err
 	}
 	if err := p.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start the client program: %w", err)
+		return nil, startwatch.Failure{Err: fmt.Errorf("start the client program: %w", err)}
 	}
 	p.out = bufio.NewReader(out)
 	go p.awaitReady()
@@ -86,8 +87,13 @@ func (p *program) awaitReady() {
 		p.failed = fmt.Errorf("the client program printed %.100q, want \"ready\"", strings.TrimSpace(line))
 	}
 	if p.failed != nil {
+		p.failed = startwatch.Failure{Err: p.failed}
 		_ = p.Close()
 	}
+}
+
+func (p *program) notReady(cause error) error {
+	return fmt.Errorf("the client program has not printed \"ready\" yet, or not flushed it%s: %w", p.errs.text(), cause)
 }
 
 // call implements caller.
@@ -207,7 +213,7 @@ func (s *programPool) takeProgram(ctx context.Context, node string) (*program, e
 		return p, p.failed
 	case <-ctx.Done():
 		s.giveBack(node, p)
-		return nil, fmt.Errorf("the client program has not printed \"ready\" yet: %w", ctx.Err())
+		return nil, p.notReady(ctx.Err())
 	}
 }
 
@@ -237,6 +243,8 @@ func (s *programPool) startPrograms(node string, n int) error {
 // prepare starts n programs for a node and waits until they are
 // ready.
 func (s *programPool) prepare(ctx context.Context, node string, n int) error {
+	ctx, cancel := startwatch.Limit(ctx)
+	defer cancel()
 	s.mu.Lock()
 	err := s.startPrograms(node, n)
 	spares := slices.Clone(s.spares[node])
@@ -246,7 +254,7 @@ func (s *programPool) prepare(ctx context.Context, node string, n int) error {
 		case <-p.ready:
 			err = errors.Join(err, p.failed)
 		case <-ctx.Done():
-			return errors.Join(err, fmt.Errorf("the client program has not printed \"ready\" yet: %w", ctx.Err()))
+			return errors.Join(err, p.notReady(context.Cause(ctx)))
 		}
 	}
 	return err

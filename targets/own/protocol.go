@@ -15,6 +15,7 @@ import (
 	"github.com/capstan-dev/capstan/plan/yamlnode"
 	"github.com/capstan-dev/capstan/targets/deploy"
 	"github.com/capstan-dev/capstan/targets/internal/cqlclient"
+	"github.com/capstan-dev/capstan/targets/internal/mongowire"
 	"github.com/capstan-dev/capstan/targets/internal/myclient"
 	"github.com/capstan-dev/capstan/targets/internal/pgclient"
 	"github.com/capstan-dev/capstan/targets/redis"
@@ -112,6 +113,11 @@ func checkParts(u *url.URL) error {
 
 // optionalTLS returns how the connections to a URL are encrypted, for protocols without rules of their own.
 func optionalTLS(u *url.URL) (*tls.Config, error) {
+	if options := u.Query(); u.Scheme == "mongodb" {
+		options.Del(mongowire.AuthSource)
+		u = new(*u)
+		u.RawQuery = options.Encode()
+	}
 	return deploy.Form{Schemes: map[string]bool{u.Scheme: u.Scheme == "https" || u.Scheme == "grpcs"}}.TLS(u)
 }
 

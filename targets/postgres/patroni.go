@@ -53,7 +53,7 @@ func patroniTopology() targets.Topology {
 			},
 			targets.Level{Name: levelDCS, Doc: "which interface of etcd Patroni uses for the leader's lock", Values: []string{"etcd3", "etcd"}},
 			targets.Level{
-				Name: levelTiming, Doc: "Patroni's ttl, loop_wait and retry_timeout: its defaults of 30, 10 and 10 s, or 5, 1 and 2 s, which Patroni 4 refuses",
+				Name: levelTiming, Doc: "Patroni's ttl, loop_wait and retry_timeout: its defaults of 30, 10 and 10 s, or 5, 1 and 2 s, with Patroni 3.0 and PostgreSQL 15",
 				Values: []string{"default", "fast"},
 			},
 			pgclient.Reads(readPrimary, readReplica), commit(),
@@ -73,8 +73,11 @@ func patroniRecovery(spec targets.Spec) targets.Recovery {
 }
 
 // patroniImage adds Patroni and etcd to PostgreSQL's image.
-func patroniImage() docker.Image {
+func patroniImage(timing string) docker.Image {
 	base := image()
+	if timing == "fast" { // only the Patroni of Debian 12 takes so short a ttl
+		base.Ref, base.Version = "", "15"
+	}
 	return docker.Image{Name: "capstan-patroni", Files: folder("patroni"), Base: &base}
 }
 
@@ -85,7 +88,7 @@ func patroniNodes(spec targets.Spec, image docker.ImageFacts) []docker.NodeSpec 
 		names = append(names, fmt.Sprintf("e%d", i+1))
 		nodes = append(nodes, docker.NodeSpec{Name: names[i]})
 	}
-	env := []string{"ETCD=" + strings.Join(names, ","), "DCS=" + spec.Levels[levelDCS]}
+	env := append(dataVariable(image), "ETCD="+strings.Join(names, ","), "DCS="+spec.Levels[levelDCS])
 	for i := range nodes {
 		n := &nodes[i]
 		n.Server = &docker.Server{

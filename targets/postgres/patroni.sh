@@ -11,6 +11,7 @@
 set -eu
 umask 077
 PGDATA=${PGDATA:-/var/lib/postgresql/data}
+command -v patroni >/dev/null || { echo 'This image has no Patroni. Name it in CAPSTAN_POSTGRES_IMAGE, and capstan adds one.'; exit 1; }
 
 if [ "$ROLE" = etcd ]; then
 	peers=$(echo "$ETCD" | sed 's|\([^,]*\)|\1=http://\1:2380|g')

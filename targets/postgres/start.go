@@ -38,12 +38,12 @@ func image() docker.Image {
 		"RUN useradd --system --home-dir /var/lib/postgresql --create-home postgres",
 		"RUN install -d -o postgres -g postgres -m 1777 /var/lib/postgresql/data",
 		"ENV PGDATA=/var/lib/postgresql/data")
-	official.Releases = &others
+	official.Version, official.Releases = "17", &others
 	return official
 }
 
 // Images implements targets.Images.
-func (Target) Images() []docker.Image { return []docker.Image{image(), patroniImage()} }
+func (Target) Images() []docker.Image { return []docker.Image{image(), patroniImage("")} }
 
 // Start implements targets.Target.
 func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, error) {
@@ -89,7 +89,7 @@ func (s *system) config(target string, spec targets.Spec) deploy.Config {
 	c := deploy.Config{Target: target, Portable: true, Memory: memory, CPUs: cpus, Now: s.nodeTime, Settings: s.configuration(spec)}
 	img, make := image(), nodes
 	if spec.Topology == patroni {
-		img, make = patroniImage(), patroniNodes
+		img, make = patroniImage(spec.Levels[levelTiming]), patroniNodes
 		c.Roles, c.Serving = patroniRoles(spec)
 	}
 	c.Images = map[string]docker.Image{"postgres": img}
@@ -142,7 +142,7 @@ func nodes(spec targets.Spec, image docker.ImageFacts) []docker.NodeSpec {
 		nodes[i].Ports = []int{port}
 		nodes[i].Server = &docker.Server{
 			Name: "postgres", Image: image.Ref, User: "postgres", Volumes: dataVolumes(image),
-			Env:        []string{"NODE=" + nodes[i].Name, "DURABLE=" + durable},
+			Env:        append(dataVariable(image), "NODE="+nodes[i].Name, "DURABLE="+durable),
 			StopSignal: "SIGINT", // the fast shutdown does not wait for clients
 			Entrypoint: []string{"/capstan-entry.sh"},
 			Files:      []docker.File{{Path: "/capstan-entry.sh", Mode: 0o755, Content: entry}, deploy.PrimaryFile(nodes[0].Name)},
@@ -157,5 +157,15 @@ func dataVolumes(image docker.ImageFacts) []string {
 	if len(image.Volumes) > 0 {
 		return image.Volumes
 	}
-	return []string{"/var/lib/postgresql/data"}
+	return []string{usualData}
+}
+
+const usualData = "/var/lib/postgresql/data"
+
+// dataVariable keeps the data in dataVolumes if the volumes of the image are unknown, as on Kubernetes.
+func dataVariable(image docker.ImageFacts) []string {
+	if len(image.Volumes) > 0 {
+		return nil
+	}
+	return []string{"PGDATA=" + usualData}
 }

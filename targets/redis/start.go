@@ -44,9 +44,7 @@ func image() docker.Image {
 		panic("redis: embedded image files: " + err.Error())
 	}
 	official := docker.Image{Ref: "redis:7", Variable: "CAPSTAN_REDIS_IMAGE", Name: "capstan-redis", Files: files}
-	others := packaged.Conda(official, "redis-server", "7", "RUN useradd --system redis && install -d -o redis -g redis /data")
-	official.Releases = &others
-	return official
+	return packaged.Conda(official, "redis-server", "7.4", "RUN useradd --system redis && install -d -o redis -g redis /data")
 }
 
 // Images implements targets.Images.

@@ -31,8 +31,9 @@ var entry []byte
 //go:embed admin.sh
 var adminScript []byte
 
+// image has no default, because the official images end before release 3.
 func image() docker.Image {
-	return docker.Image{Ref: "basho/riak-kv:latest", Variable: "CAPSTAN_RIAK_IMAGE"}
+	return docker.Image{Variable: "CAPSTAN_RIAK_IMAGE"}
 }
 
 // Images implements targets.Images.

@@ -77,7 +77,7 @@ func (w *Network) assignRule(rules map[string]links.Rules, l cluster.Link, rule 
 		return w.addRule(rules, l, l.To == cluster.Clients, rule)
 	}
 	if rule.Shape != (cluster.Shape{}) {
-		atSender := !rule.Shape.Disguise && w.agentFacts(l.From).Netem()
+		atSender := w.agentFacts(l.From).ShapesByNetem(rule.Shape)
 		if err := w.addRule(rules, l, atSender, shaping); err != nil {
 			return err
 		}
@@ -153,6 +153,9 @@ func (w *Network) Mechanisms() []string {
 		"shapes, holds: " + or("NFQUEUE", "no NFQUEUE", f.NoQueue),
 		"loss: " + or("iptables statistic", "no iptables statistic", f.NoLoss),
 		"resets of connections: " + or("sock_diag", "none", f.NoReset),
+	}
+	if f.NoConnections != "" {
+		lines = append(lines, "translated addresses, and answers of suspended nodes: cannot be seen: "+f.NoConnections)
 	}
 	if w.whyNoClients != nil {
 		lines = append(lines, "links of clients: cannot be broken, because they cannot be measured: "+w.whyNoClients.Error())

@@ -57,6 +57,7 @@ type Network struct {
 	// network that are no nodes.
 	FindBystanders func(ctx context.Context) (map[netip.Addr]string, error)
 	answers        sync.Map // for the address of each bystander, whether it answers echo requests
+	leadsToNodes   sync.Map // for each address that was traced, see Bypasses
 	// The probers of the clients send and receive their canaries, one for each pod.
 	// There is none if the harness cannot send canaries. Then whyNoClients has the
 	// reason.
@@ -79,6 +80,8 @@ type Member struct {
 	// IP and IP6 are the addresses to which canaries are sent; IP6 may be
 	// missing.
 	IP, IP6 netip.Addr
+	// Port is where its server listens, or 0 if that is unknown.
+	Port int
 	// Published are the ports of the host that lead to the node. An unspecified
 	// address stands for all addresses of the host.
 	Published []links.Detour

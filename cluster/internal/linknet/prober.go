@@ -123,6 +123,21 @@ func (w *Network) ListenForClients(ctx context.Context) (err error) {
 	return nil
 }
 
+// StandInForClients lets an agent on the nodes' network send and receive the canaries of the clients, after ListenForClients
+// has failed. Nobody knows from which address the real clients come, so everybody who is no node counts as a client.
+func (w *Network) StandInForClients(ctx context.Context, a *agent.Pipe, ip netip.Addr) error {
+	if err := a.Call(ctx, links.VerbHello, links.Hello{Name: cluster.Clients, Port: CanaryPort, CanariesOnly: true}, nil); err != nil {
+		return err
+	}
+	w.clients.Store(&[]prober{&Member{Name: cluster.Clients, IP: ip, Agent: a}})
+	if missing, err := w.awaitCanaries(ctx, settleTime); err != nil {
+		w.clients.Store(nil)
+		return fmt.Errorf("no canaries over %v: %w", missing, err)
+	}
+	w.OpenToOthers, w.whyNoClients = true, nil
+	return nil
+}
+
 // AddClients lets an agent send and receive the canaries of the clients in a pod,
 // which connect from the given address. The pods are numbered from 0, and must first be
 // added in this order. The agents may be on several machines, see CompareClocks.

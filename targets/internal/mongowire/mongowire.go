@@ -27,19 +27,29 @@ type Conn struct {
 	database string
 }
 
-// Open logs in with the user of the URL, if it has one. Users are in the database admin.
+// AuthSource is the option of a URL that names the database of its user.
+const AuthSource = "authSource"
+
+// Open logs in with the user of the URL, if it has one.
 func Open(ctx context.Context, conn net.Conn, u *url.URL) (*Conn, error) {
 	c := &Conn{singleconn.NewWire(conn), cmp.Or(strings.Trim(u.Path, "/"), "test")}
 	if u.User == nil {
 		return c, nil
 	}
-	if err := c.logIn(ctx, u.User); err != nil {
-		return nil, errors.Join(fmt.Errorf("log in: %w", err), c.Close())
+	named := u.Query().Get(AuthSource)
+	source := cmp.Or(named, strings.Trim(u.Path, "/"), "admin")
+	err := c.logIn(ctx, u.User, source)
+	// Files for release 3 rely on admin, whatever database their URL has.
+	if errors.As(err, new(*Error)) && named == "" && source != "admin" && c.logIn(ctx, u.User, "admin") == nil {
+		return c, nil
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("log in to database %s: %w", source, err), c.Close())
 	}
 	return c, nil
 }
 
-func (c *Conn) logIn(ctx context.Context, user *url.Userinfo) error {
+func (c *Conn) logIn(ctx context.Context, user *url.Userinfo, source string) error {
 	password, _ := user.Password()
 	client, err := scram.SHA256.NewClient(user.Username(), password, "")
 	if err != nil {
@@ -52,7 +62,7 @@ func (c *Conn) logIn(ctx context.Context, user *url.Userinfo) error {
 		if err != nil || talk.Done() {
 			return err
 		}
-		answer, err := c.run(ctx, append(command, bson.E{Key: "payload", Value: []byte(response)}, bson.E{Key: "$db", Value: "admin"}))
+		answer, err := c.run(ctx, append(command, bson.E{Key: "payload", Value: []byte(response)}, bson.E{Key: "$db", Value: source}))
 		if err != nil {
 			return err
 		}

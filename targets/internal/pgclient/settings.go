@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/capstan-dev/capstan/targets"
 	"github.com/capstan-dev/capstan/targets/internal/sqltables"
 )
@@ -74,6 +76,9 @@ func (s *Session) prepare(ctx context.Context, levels map[string]string) (role, 
 	rows, err := s.query(ctx, `SELECT name, set_config(name, value, false)
 		FROM unnest(string_to_array($1, ','), string_to_array($2, ',')) AS wanted (name, value)
 		WHERE current_setting(name, true) IS NOT NULL`, strings.Join(names, ","), strings.Join(values, ","))
+	if isUnsupported(err) {
+		rows, err = s.setEach(ctx, want)
+	}
 	if err != nil {
 		return r, fmt.Errorf("set the session's levels: %w", err)
 	}
@@ -83,6 +88,27 @@ func (s *Session) prepare(ctx context.Context, levels map[string]string) (role, 
 		}
 	}
 	return r, nil
+}
+
+// setEach is for servers like CockroachDB, which answer even the question for a setting that they lack with an error.
+func (s *Session) setEach(ctx context.Context, want map[string]string) (rows [][]string, err error) {
+	for name, value := range want {
+		row, err := s.Row(ctx, "SELECT set_config($1, $2, false)", name, value)
+		isLevel := name == "default_transaction_isolation" || name == "synchronous_commit"
+		switch {
+		case err == nil:
+			rows = append(rows, []string{name, row[0]})
+		case isLevel || !isUnsupported(err):
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return rows, nil
+}
+
+func isUnsupported(err error) bool {
+	const featureNotSupported, undefinedObject = "0A000", "42704"
+	refusal, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && (refusal.Code == featureNotSupported || refusal.Code == undefinedObject)
 }
 
 // checkRole ends the session if its node has another role than at its

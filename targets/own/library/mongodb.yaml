@@ -2,6 +2,7 @@ about: a replica set of MongoDB
 image: mongo:8.0
 conda: mongodb=8.0
 command: mongod --replSet rs --bind_ip_all --dbpath /data/db --config /capstan.yaml
+env: &env {GLIBC_TUNABLES: glibc.pthread.rseq=1} # with the value of the official image, the server refuses new kernels
 data: /data/db
 nodes: 3
 port: 27017
@@ -73,6 +74,7 @@ variants:
     failover: null
     roles:
       config:
+        env: *env
         command: mongod --configsvr --replSet ${name} --port 27017 --bind_ip_all --dbpath /data/db --config /capstan.yaml
         data: /data/db
         port: 27017
@@ -83,6 +85,7 @@ variants:
         ready: '{"isMaster": 1}'
         unmet: codeName=AlreadyInitialized
       shard:
+        env: *env
         command: mongod --shardsvr --replSet ${name} --port 27017 --bind_ip_all --dbpath /data/db --config /capstan.yaml
         data: /data/db
         nodes: 2

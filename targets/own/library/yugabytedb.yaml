@@ -4,6 +4,7 @@ entrypoint: [bash, -c]
 command:
   - |
     [ ${name} = n1 ] || until (: >/dev/tcp/n$((${index}))/5433) 2>/dev/null; do sleep 1; done
+    rm -rf /tmp/.yb* # the locks of a server that was killed
     exec bin/yugabyted start --background=false --ui=false --callhome=false --base_dir=/data --tserver_flags=flagfile=/capstan.flags --advertise_address=${name} $([ ${name} = n1 ] || echo --join=n1)
 data: /data
 nodes: 3

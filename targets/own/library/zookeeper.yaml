@@ -1,6 +1,5 @@
 about: an ensemble of three ZooKeeper servers
 image: zookeeper:3.8
-debian: [libzookeeper-java, libnetty-java, openjdk-17-jre-headless]
 maven: [org.apache.zookeeper:zookeeper:3.8.4, io.dropwizard.metrics:metrics-core:4.1.12.1, org.xerial.snappy:snappy-java:1.1.10.5, commons-cli:commons-cli:1.5.0,
   org.slf4j:slf4j-api:1.7.36, org.slf4j:slf4j-simple:1.7.36]
 entrypoint: [sh, -c]
@@ -8,7 +7,9 @@ command:
   - |
     printf '%s\n' dataDir=/data clientPort=2181 admin.enableServer=false 4lw.commands.whitelist=srvr,conf server.1=n1:2888:3888 server.2=n2:2888:3888 server.3=n3:2888:3888 | cat /capstan.cfg - >/tmp/zoo.cfg
     echo $((${index} + 1)) >/data/myid
-    exec java -Xmx200m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$(ls lib/slf4j-simple* /usr/share/java/*.jar 2>/dev/null | grep -E 'zookeeper|netty-|metrics-core|snappy|slf4j-(api|simple)' | tr '\n' :)lib/*" org.apache.zookeeper.server.quorum.QuorumPeerMain /tmp/zoo.cfg
+    echo '<configuration><appender name="out" class="ch.qos.logback.core.ConsoleAppender"><encoder><pattern>%level %logger{0} %msg%n</pattern></encoder></appender>
+      <root level="INFO"><appender-ref ref="out"/></root></configuration>' >/tmp/logback.xml
+    exec java -Dlogback.configurationFile=/tmp/logback.xml -Xmx200m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$(ls lib/slf4j-simple* /usr/share/java/*.jar 2>/dev/null | grep -E 'zookeeper|netty-|metrics-core|snappy|slf4j-(api|simple)' | tr '\n' :)lib/*" org.apache.zookeeper.server.quorum.QuorumPeerMain /tmp/zoo.cfg
 data: /data
 nodes: 3
 port: 2181

@@ -1,4 +1,4 @@
-# The image of Redis for machines without an image registry. It has Debian's
+# The image of Redis for machines without an image registry and without micromamba. It has Debian's
 # packages. As in the official image, the user is redis, who owns /data.
 FROM debian:bookworm-slim
 RUN apt-get update \

@@ -83,7 +83,7 @@ func (c *clocks) setSkew(_ context.Context, s Skew) (Skewed, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.want[s.Container] = r
-	n, err := c.apply(true)
+	n, err := c.apply(true, s.Container)
 	if r.isTrue() && err == nil {
 		delete(c.want, s.Container)
 	}
@@ -107,8 +107,9 @@ func (r rule) check(now int64) error {
 }
 
 // apply gives all processes of the containers their wanted clocks, and returns
-// how many processes each container has. The caller holds c.mu.
-func (c *clocks) apply(thorough bool) (map[string]int, error) {
+// how many processes each container has. If some containers are named, the others are left alone, so that their
+// errors block nothing. The caller holds c.mu.
+func (c *clocks) apply(thorough bool, only ...string) (map[string]int, error) {
 	lib, err := c.library()
 	if err != nil {
 		return nil, err
@@ -121,7 +122,7 @@ func (c *clocks) apply(thorough bool) (map[string]int, error) {
 		count, changed := map[string]int{}, false
 		var errs []error
 		for pid, p := range c.processes {
-			if p.container == "" {
+			if p.container == "" || only != nil && !slices.Contains(only, p.container) {
 				continue
 			}
 			did, err := c.adjustProcess(lib, pid, p)
@@ -208,7 +209,7 @@ func (c *clocks) readClock(_ context.Context, id Container) (Clock, error) {
 	if err != nil {
 		return Clock{}, err
 	}
-	s, err := findServer(id.Container)
+	s, err := findServer(id)
 	if err != nil {
 		return Clock{}, err
 	}

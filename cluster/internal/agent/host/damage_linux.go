@@ -207,7 +207,7 @@ func openProbed(p Probe) (*os.File, error) {
 	if err != nil || p.Container == "" {
 		return ours, err
 	}
-	s, err := findServer(p.Container)
+	s, err := findServer(Container{Container: p.Container})
 	if err == nil && s.pid == 0 {
 		return ours, nil
 	}

@@ -71,7 +71,7 @@ func (h *Host) Heal() error {
 	_, err := h.breakpoints.releaseAll(ctx, Container{})
 	errs := []error{err}
 	for _, c := range stopped {
-		_, err := h.resume(ctx, Container{c})
+		_, err := h.resume(ctx, Container{Container: c})
 		errs = append(errs, err)
 	}
 	return errors.Join(append(errs, h.clocks.heal(), h.disks.heal(), h.limits.heal())...)

@@ -284,6 +284,7 @@ func (g *controlGroup) readLimits() (now Limited, err error) {
 		cpu := read(g.cpu, "cpu.max")
 		quota, period = number(cpu[0]), number(cpu[1])
 		memory = number(read(g.memoryPath, "memory.max")[0])
+		now.Squeezes = readCounter(filepath.Join(g.memoryPath, "memory.events"), "max")
 	} else {
 		quota, period = number(read(g.cpu, "cpu.cfs_quota_us")[0]), number(read(g.cpu, "cpu.cfs_period_us")[0])
 		memory = number(read(g.memoryPath, "memory.limit_in_bytes")[0])
@@ -298,4 +299,12 @@ func (g *controlGroup) readLimits() (now Limited, err error) {
 		err = fmt.Errorf("read limits: %w", err)
 	}
 	return now, err
+}
+
+// readCounter reads a file with lines like "max 3". It returns 0 if the line is missing.
+func readCounter(file, name string) (n uint64) {
+	text, _ := os.ReadFile(file)
+	_, rest, _ := strings.Cut("\n"+string(text), "\n"+name+" ")
+	_, _ = fmt.Sscan(rest, &n)
+	return n
 }

@@ -1,7 +1,7 @@
 package host
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/capstan-dev/capstan/cluster/internal/agent/serving"
 )
 
 // wrappers are programs that start the server and wait for it.
@@ -91,24 +93,23 @@ func listPIDs() (pids []int, err error) {
 	return pids, nil
 }
 
-// belongsTo returns true if a process belongs to a container, according to its
-// control group.
+// belongsTo returns true if a process is in a container's own control group.
 func belongsTo(pid int, container string) bool {
 	groups, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/cgroup")
-	return err == nil && bytes.Contains(groups, []byte(container))
+	return err == nil && namesContainer(string(groups), container)
 }
 
-// findServer returns the server process of a container, or the zero value if
-// there is none.
-func findServer(container string) (stat, error) {
+// Under systemd, the monitor of Podman and CRI-O has a group whose name has the container's id, too.
+func namesContainer(groups, container string) bool {
+	return strings.Contains(groups, container) && !strings.Contains(groups, "conmon-"+container)
+}
+
+// livingProcesses lists the processes of a container, the oldest first.
+func livingProcesses(container string) (all []stat, err error) {
 	if len(container) < 12 {
-		return stat{}, fmt.Errorf("%q is no id of a container", container)
+		return nil, fmt.Errorf("%q is no id of a container", container)
 	}
 	pids, err := listProcesses(container)
-	if err != nil {
-		return stat{}, err
-	}
-	var all []stat
 	for _, pid := range pids {
 		if s, err := statOf(pid); err == nil && s.state != 'Z' {
 			file, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid)) // empty if the process has just ended
@@ -116,8 +117,47 @@ func findServer(container string) (stat, error) {
 			all = append(all, s)
 		}
 	}
-	now, err := uptime()
-	return pickServer(all, now), err
+	slices.SortFunc(all, byAge)
+	return all, err
+}
+
+func byAge(a, b stat) int { return cmp.Or(cmp.Compare(a.start, b.start), a.pid-b.pid) }
+
+// findServing returns the server process of a container, and then the others that may answer its clients.
+func findServing(c Container) (found []stat, err error) {
+	all, err := livingProcesses(c.Container)
+	if err != nil || len(all) == 0 {
+		return nil, err
+	}
+	var pids []int
+	byPID := map[int]stat{}
+	for _, s := range all {
+		byPID[s.pid] = s
+		if !slices.Contains(helpers, s.name) {
+			pids = append(pids, s.pid)
+		}
+	}
+	servers := serving.Listeners(pids, c.Port)
+	if len(servers) == 0 {
+		now, err := uptime()
+		if err != nil {
+			return nil, err
+		}
+		servers = []int{pickServer(all, now).pid}
+	}
+	for _, pid := range serving.WithDescendants(servers, pids) {
+		found = append(found, byPID[pid])
+	}
+	return found, nil
+}
+
+// findServer returns the zero value if the container has no process.
+func findServer(c Container) (stat, error) {
+	found, err := findServing(c)
+	if len(found) == 0 {
+		return stat{}, err
+	}
+	return found[0], nil
 }
 
 // serverAge is the minimum age, in ticks, at which a wrapper's child counts as
@@ -141,19 +181,14 @@ func uptime() (uint64, error) {
 	return uint64(seconds * ticks), nil
 }
 
-// pickServer returns the server process among the processes of a container.
+// pickServer guesses the server process of a container in which nothing listens.
 // pickServer starts with the oldest process. As long as the process is a
 // wrapper, pickServer continues with the oldest child.
 func pickServer(all []stat, now uint64) stat {
 	if len(all) == 0 {
 		return stat{}
 	}
-	slices.SortFunc(all, func(a, b stat) int {
-		if a.start != b.start {
-			return int(a.start) - int(b.start)
-		}
-		return a.pid - b.pid
-	})
+	slices.SortFunc(all, byAge)
 	s := all[0]
 	for slices.Contains(wrappers, s.name) || slices.Contains(wrappers, s.program) {
 		i := slices.IndexFunc(all, func(c stat) bool {
@@ -172,73 +207,69 @@ func describe(s stat) Process {
 }
 
 func (h *Host) process(_ context.Context, c Container) (Process, error) {
-	s, err := findServer(c.Container)
+	s, err := findServer(c)
 	return describe(s), err
 }
 
-// suspend pauses the server process with SIGSTOP, and waits until this has
-// taken effect.
+// signalTimeout is long, because a process stops only when it gets a processor.
+const signalTimeout = 5 * time.Second
+
+// suspend sends SIGSTOP until none of the serving processes runs. They may fork meanwhile.
 func (h *Host) suspend(ctx context.Context, c Container) (Process, error) {
-	p, err := h.signal(ctx, c, syscall.SIGSTOP, true)
-	if err == nil {
-		h.mu.Lock()
-		h.suspended[c.Container] = true
-		h.mu.Unlock()
-	}
-	return p, err
-}
-
-func (h *Host) resume(ctx context.Context, c Container) (Process, error) {
+	h.clocks.mu.Lock() // a change of a clock stops and continues processes, too
+	defer h.clocks.mu.Unlock()
 	h.mu.Lock()
-	delete(h.suspended, c.Container)
+	h.suspended[c.Container] = true
 	h.mu.Unlock()
-	return h.signal(ctx, c, syscall.SIGCONT, false)
-}
-
-// wakeParents resumes the processes that wait for the server. su and sudo stop
-// themselves when the server is stopped. Without this signal, su and sudo would
-// not notice the end of the server.
-func wakeParents(s stat, container string) {
-	for err := error(nil); err == nil && s.parent > 1 && belongsTo(s.parent, container); s, err = statOf(s.parent) {
-		_ = syscall.Kill(s.parent, syscall.SIGCONT) // an error means that the parent has ended
+	for end := time.Now().Add(signalTimeout); ; time.Sleep(time.Millisecond) {
+		all, err := findServing(c)
+		if err != nil || len(all) == 0 {
+			return Process{}, cmp.Or(err, fmt.Errorf("container %.12s has no process", c.Container))
+		}
+		var awake stat
+		for i, s := range all {
+			if isStopped(s) {
+				continue
+			}
+			if err := sendSignal(s, syscall.SIGSTOP); err != nil {
+				return describe(s), err
+			}
+			if i == 0 || s.state != 'D' { // a child that waits for its disk stops before it does anything else
+				awake = s
+			}
+			if i == 0 { // a server in vfork can stop only while its child runs
+				break
+			}
+		}
+		switch {
+		case awake.pid == 0:
+			return describe(all[0]), nil
+		case time.Now().After(end) || ctx.Err() != nil:
+			return describe(all[0]), fmt.Errorf("process %d (%s) is still %c, %v after SIGSTOP", awake.pid, awake.name, awake.state, signalTimeout)
+		}
 	}
 }
 
-const signalTimeout = 2 * time.Second
-
-// signal sends a signal to the server process, and waits until it has taken
-// effect.
-func (h *Host) signal(ctx context.Context, c Container, sig syscall.Signal, stopped bool) (Process, error) {
-	// A change of a clock also stops the process for a moment, so wait until no
-	// clock is being changed.
+// resume continues all processes of the container, the youngest first. su and sudo stop themselves while their child is stopped.
+func (h *Host) resume(ctx context.Context, c Container) (Process, error) {
 	h.clocks.mu.Lock()
 	defer h.clocks.mu.Unlock()
-	s, err := findServer(c.Container)
+	all, err := livingProcesses(c.Container)
+	for _, s := range slices.Backward(all) {
+		err = cmp.Or(err, sendSignal(s, syscall.SIGCONT))
+	}
 	if err != nil {
 		return Process{}, err
 	}
-	if s.pid == 0 {
-		if !stopped {
-			return Process{}, nil // there is no process
-		}
-		return Process{}, fmt.Errorf("container %.12s has no process", c.Container)
-	}
+	h.mu.Lock()
+	delete(h.suspended, c.Container)
+	h.mu.Unlock()
+	return h.process(ctx, c)
+}
+
+func sendSignal(s stat, sig syscall.Signal) error {
 	if err := syscall.Kill(s.pid, sig); err != nil && err != syscall.ESRCH {
-		return describe(s), fmt.Errorf("signal process %d: %w", s.pid, err)
+		return fmt.Errorf("signal process %d: %w", s.pid, err)
 	}
-	if !stopped {
-		wakeParents(s, c.Container)
-	}
-	for end := time.Now().Add(signalTimeout); ; {
-		now, err := statOf(s.pid)
-		if err != nil {
-			return Process{}, nil // the process ended
-		}
-		if p := describe(now); p.Stopped == stopped {
-			return p, nil
-		} else if time.Now().After(end) || ctx.Err() != nil {
-			return p, fmt.Errorf("process %d (%s) is still %c after %v of %v", p.PID, p.Name, now.state, signalTimeout, sig)
-		}
-		time.Sleep(time.Millisecond)
-	}
+	return nil
 }

@@ -72,13 +72,21 @@ func (v *vdso) awaitStopped() (threads []string, err error) {
 				moving = e.Name()
 			}
 		}
-		if moving == "" {
+		if moving == "" || isFrozen(v.pid) {
 			return threads, nil
 		}
 		if time.Now().After(end) {
 			return nil, fmt.Errorf("its thread %s does not stop", moving)
 		}
 	}
+}
+
+// isFrozen asks cgroup v2, whose frozen threads seem to sleep. Those of cgroup v1 are in state D.
+func isFrozen(pid int) bool {
+	groups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+	_, own, _ := strings.Cut("\n"+string(groups), "\n0::")
+	dir := findGroup(GroupsDir, strings.TrimSpace(own), "cgroup.events")
+	return dir != "" && readCounter(dir+"/cgroup.events", "frozen") == 1
 }
 
 // signalFrames is how much of a thread's stack is searched for the positions at

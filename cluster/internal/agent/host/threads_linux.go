@@ -1,11 +1,9 @@
 package host
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"sync"
 )
 
@@ -33,17 +31,8 @@ type fileID struct{ size, modified int64 }
 
 // serverProcesses lists the first process of a container and its descendants, but no commands that the engine runs there.
 func serverProcesses(container string) ([]stat, error) {
-	if len(container) < 12 {
-		return nil, fmt.Errorf("%q is no id of a container", container)
-	}
-	pids, err := listProcesses(container)
-	var all, family []stat
-	for _, pid := range pids {
-		if s, err := statOf(pid); err == nil && s.state != 'Z' {
-			all = append(all, s)
-		}
-	}
-	slices.SortFunc(all, func(a, b stat) int { return cmp.Or(cmp.Compare(a.start, b.start), a.pid-b.pid) })
+	all, err := livingProcesses(container)
+	var family []stat
 	parents := map[int]bool{}
 	for i, s := range all {
 		if i == 0 || parents[s.parent] {

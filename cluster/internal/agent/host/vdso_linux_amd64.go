@@ -240,7 +240,7 @@ func (v *vdso) close() error { return v.mem.Close() }
 
 func (v *vdso) write(at int, b []byte) error {
 	if _, err := v.mem.WriteAt(b, v.start+int64(at)); err != nil {
-		return fmt.Errorf("write to its vDSO: %w", err)
+		return fmt.Errorf("write to its vDSO, which a hardened kernel allows only with proc_mem.force_override=always: %w", err)
 	}
 	return nil
 }

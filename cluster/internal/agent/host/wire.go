@@ -9,8 +9,8 @@ package host
 const (
 	// VerbProcess takes a Container and answers with its Process.
 	VerbProcess = "process"
-	// VerbSuspend takes a Container and pauses only its server process.
-	// VerbContinue resumes the server process. Both answer with the Process.
+	// VerbSuspend takes a Container and stops the processes that listen at its port, with their
+	// descendants. VerbContinue resumes them. Both answer with the Process.
 	VerbSuspend  = "suspend"
 	VerbContinue = "continue"
 	// VerbHold takes a Breakpoint, and answers when a thread is Held, or the time is over.
@@ -65,12 +65,12 @@ const GroupsDir = "/groups"
 // Container identifies a server by the id of its container.
 type Container struct {
 	Container string `json:"container"`
+	// Port is where the server listens, or 0 if that is unknown.
+	Port int `json:"port,omitempty"`
 }
 
-// Process is the server process of a container. This is usually the first
-// process of the container. If the first process is a shell or an init, its
-// oldest child counts instead, after half a second. If the child is a shell
-// too, the child's oldest child counts, and so on.
+// Process is the server process of a container. This is the oldest one that listens at its port.
+// If none does, it is the first process that is no shell and no init.
 type Process struct {
 	// PID is the process id on the host; 0 if there is no process.
 	PID int `json:"pid"`
@@ -148,6 +148,8 @@ type Limits struct {
 type Limited struct {
 	CPUs   float64 `json:"cpus"`
 	Memory int64   `json:"memory"`
+	// Squeezes counts how often the memory reached its limit. Only cgroup v2 has it here.
+	Squeezes uint64 `json:"squeezes,omitempty"`
 }
 
 // Backing is the storage of a volume.

@@ -27,6 +27,12 @@ type netem struct {
 type class struct {
 	number int
 	shape  cluster.Shape
+	// hasTable is true if its qdisc has got the table of a distribution. No change takes a table away.
+	hasTable bool
+}
+
+func needsTable(s cluster.Shape) bool {
+	return s.Jitter > 0 && (s.Distribution == cluster.Normal || s.Distribution == cluster.Pareto)
 }
 
 // unlimitedRate is faster than any virtual network.
@@ -60,7 +66,7 @@ func (n netem) changeCommands(rules []Rule) (next netem, batch []string) {
 		if _, ok := next.classes[r.Peer]; ok {
 			continue
 		}
-		c := class{number: len(next.classes) + 2, shape: r.Shape}
+		c := class{number: len(next.classes) + 2, shape: r.Shape, hasTable: needsTable(r.Shape)}
 		next.classes[r.Peer] = c
 		add("class add dev DEV parent 1: classid 1:%x htb rate %s quantum 60000", c.number, unlimitedRate)
 		add("qdisc add dev DEV %s", c.netemArgs())
@@ -69,11 +75,20 @@ func (n netem) changeCommands(rules []Rule) (next netem, batch []string) {
 		}
 	}
 	for _, peer := range slices.Sorted(maps.Keys(next.classes)) {
-		if c := next.classes[peer]; c.shape != want[peer] {
-			c.shape = want[peer]
-			next.classes[peer] = c
+		c := next.classes[peer]
+		if c.shape == want[peer] {
+			continue
+		}
+		c.shape = want[peer]
+		if c.hasTable && c.shape.Jitter > 0 && !needsTable(c.shape) {
+			c.hasTable = false
+			add("qdisc del dev DEV parent 1:%x", c.number)
+			add("qdisc add dev DEV %s", c.netemArgs())
+		} else {
+			c.hasTable = c.hasTable || needsTable(c.shape)
 			add("qdisc change dev DEV %s", c.netemArgs())
 		}
+		next.classes[peer] = c
 	}
 	return next, batch
 }
@@ -94,28 +109,24 @@ func filterArguments(a netip.Addr, number int) string {
 		protocol, priority, match, a, a.BitLen(), number)
 }
 
-// shapeArgs returns the arguments of netem for a shape.
+// shapeArgs returns the arguments of netem for a shape. The kernel keeps the former corruption and rate unless it gets new ones.
 func shapeArgs(s cluster.Shape) string {
 	b := "limit 200000 delay " + micros(s.Delay)
 	if s.Jitter > 0 {
 		b += " " + micros(s.Jitter)
-		switch s.Distribution {
-		case cluster.Normal, cluster.Pareto:
-			b += " distribution " + string(s.Distribution)
-		}
+	}
+	if needsTable(s) {
+		b += " distribution " + string(s.Distribution)
 	}
 	for _, p := range []struct {
 		word  string
 		share float64
 	}{{"loss", s.Loss}, {"duplicate", s.Duplicate}, {"corrupt", s.Corrupt}, {"reorder", s.Reorder}} {
-		if p.share > 0 {
+		if p.share > 0 || p.word == "corrupt" {
 			b += fmt.Sprintf(" %s %s%%", p.word, strconv.FormatFloat(p.share*100, 'f', -1, 64))
 		}
 	}
-	if s.Rate > 0 {
-		b += fmt.Sprintf(" rate %dbit", s.Rate)
-	}
-	return b
+	return b + fmt.Sprintf(" rate %dbit", s.Rate)
 }
 
 func micros(d time.Duration) string { return fmt.Sprintf("%dus", d.Microseconds()) }

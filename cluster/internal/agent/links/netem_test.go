@@ -28,7 +28,7 @@ func TestNetem(t *testing.T) {
 qdisc replace dev eth0 root handle 1: htb default 1
 class add dev eth0 parent 1: classid 1:1 htb rate 100gbit quantum 60000
 class add dev eth0 parent 1: classid 1:2 htb rate 100gbit quantum 60000
-qdisc add dev eth0 parent 1:2 handle 102: netem limit 200000 delay 50000us
+qdisc add dev eth0 parent 1:2 handle 102: netem limit 200000 delay 50000us corrupt 0% rate 0bit
 filter add dev eth0 parent 1: protocol ip prio 1 u32 match ip dst 10.1.2.12/32 flowid 1:2
 filter add dev eth0 parent 1: protocol ipv6 prio 2 u32 match ip6 dst fd00::12/128 flowid 1:2`},
 		{"the same", []Rule{slow}, ""},
@@ -37,11 +37,14 @@ class add dev eth0 parent 1: classid 1:3 htb rate 100gbit quantum 60000
 qdisc add dev eth0 parent 1:3 handle 103: netem limit 200000 delay 0us loss 10% duplicate 2% corrupt 0.3% rate 1000000bit
 filter add dev eth0 parent 1: protocol ip prio 1 u32 match ip dst 10.1.2.13/32 flowid 1:3`},
 		{"changed in place", []Rule{slower, n3}, `
-qdisc change dev eth0 parent 1:2 handle 102: netem limit 200000 delay 80000us 5000us distribution normal`},
+qdisc change dev eth0 parent 1:2 handle 102: netem limit 200000 delay 80000us 5000us distribution normal corrupt 0% rate 0bit`},
 		{"one healed", []Rule{slower}, `
-qdisc change dev eth0 parent 1:3 handle 103: netem limit 200000 delay 0us`},
+qdisc change dev eth0 parent 1:3 handle 103: netem limit 200000 delay 0us corrupt 0% rate 0bit`},
 		{"and again", []Rule{slower, n3}, `
 qdisc change dev eth0 parent 1:3 handle 103: netem limit 200000 delay 0us loss 10% duplicate 2% corrupt 0.3% rate 1000000bit`},
+		{"uniform after normal", []Rule{{Peer: "n2", Shape: cluster.Shape{Delay: time.Second, Jitter: time.Second}}, n3}, `
+qdisc del dev eth0 parent 1:2
+qdisc add dev eth0 parent 1:2 handle 102: netem limit 200000 delay 1000000us 1000000us corrupt 0% rate 0bit`},
 		{"healed", nil, `
 qdisc del dev eth0 root`},
 		{"nothing again", nil, ""},
@@ -66,7 +69,7 @@ func TestNetemOnAllDevices(t *testing.T) {
 			t.Errorf("%s:\n%s", d, text)
 		}
 	}
-	if !strings.Contains(text, "delay 1000us reorder 25%") {
+	if !strings.Contains(text, "delay 1000us corrupt 0% reorder 25%") {
 		t.Error(text)
 	}
 }
@@ -93,6 +96,8 @@ func TestMechanisms(t *testing.T) {
 		{"delay", all, Rule{Shape: delay}, true, byNetem},
 		{"delay of what comes", all, Rule{Shape: delay}, false, byQueue},
 		{"delay without netem", mechanisms{queue: true}, Rule{Shape: delay}, true, byQueue},
+		{"duplicate", all, Rule{Shape: cluster.Shape{Duplicate: 0.1}}, true, byQueue},
+		{"duplicate without a queue", mechanisms{netem: true}, Rule{Shape: cluster.Shape{Duplicate: 0.1}}, true, byNetem},
 		{"disguise", all, Rule{Shape: disguised}, true, byQueue},
 	} {
 		if got := tt.m.chooseMechanism(tt.r, tt.out); got != tt.want {

@@ -35,16 +35,18 @@ func New() agent.Part { return &part{} }
 // Verbs implements agent.Part.
 func (p *part) Verbs() map[string]agent.Verb {
 	return map[string]agent.Verb{
-		VerbHello:    agent.Handle(p.hello),
-		VerbLoad:     agent.Handle(p.loadRules),
-		VerbCommit:   agent.Handle(p.commit),
-		VerbAbort:    agent.Handle(p.abort),
-		VerbCounters: agent.Handle(p.counters),
-		VerbSend:     agent.Handle(p.sendCanaries),
-		VerbSeen:     agent.Handle(p.arrivals),
-		VerbForget:   agent.Handle(p.forget),
-		VerbPing:     agent.Handle(ping),
-		VerbReset:    agent.Handle(p.reset),
+		VerbHello:       agent.Handle(p.hello),
+		VerbLoad:        agent.Handle(p.loadRules),
+		VerbCommit:      agent.Handle(p.commit),
+		VerbAbort:       agent.Handle(p.abort),
+		VerbCounters:    agent.Handle(p.counters),
+		VerbSend:        agent.Handle(p.sendCanaries),
+		VerbSeen:        agent.Handle(p.arrivals),
+		VerbForget:      agent.Handle(p.forget),
+		VerbPing:        agent.Handle(ping),
+		VerbReset:       agent.Handle(p.reset),
+		VerbConnections: agent.Handle(connections),
+		VerbDial:        agent.Handle(dial),
 	}
 }
 
@@ -191,10 +193,15 @@ func (p *part) activate() error {
 		}
 		errs = append(errs, p.engine.setLanes(filterRules(r.In, queued(false)), filterRules(r.Out, queued(true))))
 	}
-	errs = append(errs, p.firewall.commit(), tc.commit())
+	errs = append(errs, p.firewall.commit())
+	p.netem = p.next
+	if err := tc.commit(); err != nil { // the commands before the error have taken effect
+		p.netem.removeLeftovers()
+		p.netem.classes, errs = nil, append(errs, err)
+	}
 	err := errors.Join(errs...)
 	if err == nil {
-		p.rules, p.netem = r, p.next
+		p.rules = r
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package links
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/internal/agent"
 )
 
 // probeKernel tests mechanisms that the kernel may lack. probeKernel runs
@@ -26,6 +28,8 @@ func (p *part) probeKernel(f *Facts) {
 		p.netem.removeLeftovers()
 	}
 	f.NoReset = say(probeReset())
+	_, err := connections(context.Background(), agent.None{})
+	f.NoConnections = say(err)
 	f.NoLoss = say(p.firewall.prepareLoss(0.5))
 	p.mechanisms = f.mechanisms()
 }
@@ -100,17 +104,19 @@ func (n netem) removeLeftovers() {
 // netemDelay is the delay of the packet that tests netem.
 const netemDelay = 5 * time.Millisecond
 
-// probeNetem tests netem by delaying a packet on the loopback interface, which
-// nothing else uses yet.
-func probeNetem() (err error) {
-	if _, err := runCommand("tc", "qdisc", "add", "dev", "lo", "root", "netem", "delay", micros(netemDelay)); err != nil {
+// probeNetem builds the real tree of qdiscs on the loopback interface, and delays a packet to an address that no server uses.
+func probeNetem() error {
+	lo, at := netem{devices: []string{"lo"}}, netip.MustParseAddr("127.99.97.112")
+	_, commands := lo.changeCommands([]Rule{{Addrs: []netip.Addr{at}, Shape: cluster.Shape{Delay: netemDelay}}})
+	tc, err := loadBatch(commands)
+	if err != nil {
 		return err
 	}
-	defer func() {
-		_, e := runCommand("tc", "qdisc", "del", "dev", "lo", "root")
-		err = errors.Join(err, e)
-	}()
-	c, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	defer lo.removeLeftovers()
+	if err := tc.commit(); err != nil {
+		return err
+	}
+	c, err := net.ListenUDP("udp4", &net.UDPAddr{IP: at.AsSlice()})
 	if err != nil {
 		return err
 	}

@@ -40,7 +40,7 @@ func closeConnections(doomed func(remote netip.AddrPort) bool) (n int, err error
 	defer s.close()
 	for _, af := range []uint8{unix.AF_INET, unix.AF_INET6} {
 		var ids [][]byte
-		err := s.request(diagRequest(sockDiagByFamily, unix.NLM_F_DUMP, af, make([]byte, diagID)), func(_ uint16, b []byte) {
+		err := s.request(diagRequest(sockDiagByFamily, unix.NLM_F_DUMP, af, anyButListening, make([]byte, diagID)), func(_ uint16, b []byte) {
 			if id, remote, ok := diagSocket(b); ok && doomed(remote) {
 				ids = append(ids, id)
 			}
@@ -49,7 +49,7 @@ func closeConnections(doomed func(remote netip.AddrPort) bool) (n int, err error
 			return n, fmt.Errorf("list TCP connections: %w", err)
 		}
 		for _, id := range ids {
-			err := s.request(diagRequest(sockDestroy, unix.NLM_F_ACK, af, id), nil)
+			err := s.request(diagRequest(sockDestroy, unix.NLM_F_ACK, af, anyButListening, id), nil)
 			if err != nil && !errors.Is(err, unix.ENOENT) { // the connection has ended by itself
 				return n, fmt.Errorf("destroy TCP connection: %w", err)
 			}
@@ -61,11 +61,11 @@ func closeConnections(doomed func(remote netip.AddrPort) bool) (n int, err error
 
 // diagRequest returns a request about TCP sockets: the kernel's structure
 // inet_diag_req_v2.
-func diagRequest(kind, flags int, af uint8, id []byte) []byte {
+func diagRequest(kind, flags int, af uint8, states uint32, id []byte) []byte {
 	var m message
 	at := m.addHeader(kind, flags)
-	m.b = append(m.b, af, unix.IPPROTO_TCP, 0, 0)
-	m.b = binary.NativeEndian.AppendUint32(m.b, anyButListening)
+	m.b = append(m.b, af, unix.IPPROTO_TCP, 1<<(diagInfo-1), 0)
+	m.b = binary.NativeEndian.AppendUint32(m.b, states)
 	m.b = append(m.b, id...)
 	m.setLength(at)
 	return m.b

@@ -218,6 +218,8 @@ func (m mechanisms) chooseMechanism(r Rule, out bool) mechanism {
 		return byNone
 	case m.loss && !out && s == cluster.Shape{Loss: s.Loss} && s.Loss >= minLoss:
 		return byLoss
+	case s.Duplicate > 0 && m.queue: // many kernels allow no other netem beside one that duplicates
+		return byQueue
 	case m.netem && out && !s.Disguise && !slices.Contains(r.Addrs, netip.Addr{}):
 		return byNetem
 	}

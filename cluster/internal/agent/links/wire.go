@@ -8,6 +8,7 @@ package links
 import (
 	"fmt"
 	"net/netip"
+	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
 )
@@ -36,7 +37,29 @@ const (
 	// VerbReset takes a list of addresses, closes all connections to them, and
 	// answers with the number of these connections.
 	VerbReset = "links.reset"
+	// VerbConnections answers with []Connection.
+	VerbConnections = "links.connections"
+	// VerbDial takes []Dial, and answers for each whether it has connected.
+	VerbDial = "links.dial"
 )
+
+// Connection is a TCP connection of the node, which may have been closed within the last minute.
+type Connection struct {
+	Port   uint16
+	Remote netip.AddrPort
+	// Accepted is false if this node is the caller.
+	Accepted bool
+	// Written is how many bytes the node's program has handed to the kernel.
+	Written     uint64
+	SegmentSize int
+}
+
+// Dial asks for a TCP connection that sends nothing, and stays open for some seconds.
+type Dial struct {
+	To          netip.AddrPort
+	SegmentSize int
+	Within      time.Duration
+}
 
 // Hello tells the agent about its node.
 type Hello struct {
@@ -61,9 +84,9 @@ type Facts struct {
 	Kind string
 	// Each of these fields explains why a mechanism does not work, and is empty
 	// if it works. The mechanisms are the agent's queue for packets (NoQueue),
-	// tc netem (NoNetem), random loss in iptables (NoLoss), and the reset of
-	// connections (NoReset).
-	NoQueue, NoNetem, NoLoss, NoReset string
+	// tc netem (NoNetem), random loss in iptables (NoLoss), the reset of
+	// connections (NoReset), and their list (NoConnections).
+	NoQueue, NoNetem, NoLoss, NoReset, NoConnections string
 	// Addrs are all addresses of the node, including link-local ones, but
 	// without those of its loopback interface.
 	Addrs []netip.Addr
@@ -75,6 +98,11 @@ func (f Facts) mechanisms() mechanisms {
 
 // Netem returns true if outgoing packets can be shaped by tc netem.
 func (f Facts) Netem() bool { return f.mechanisms().netem }
+
+// ShapesByNetem returns true if the node leaves a shape of outgoing packets to tc netem.
+func (f Facts) ShapesByNetem(s cluster.Shape) bool {
+	return f.mechanisms().chooseMechanism(Rule{Shape: s}, true) == byNetem
+}
 
 // Supports returns an error if the node cannot apply the rule to outgoing (out
 // is true) or incoming packets.

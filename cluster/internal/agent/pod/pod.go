@@ -37,7 +37,7 @@ const OwnedVariable = "CAPSTAN_OWNED"
 // come from different releases, so raise Protocol whenever a request changes.
 const (
 	VerbProtocol = "pod.protocol"
-	Protocol     = 1
+	Protocol     = 2
 )
 
 // longestSilence is the time without a request after which an agent ends. Its

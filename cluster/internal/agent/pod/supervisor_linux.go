@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/cluster/internal/agent/serving"
 	"github.com/capstan-dev/capstan/internal/agent"
 	"github.com/capstan-dev/capstan/internal/task"
 )
@@ -38,6 +39,7 @@ type supervisor struct {
 
 	mu      sync.Mutex
 	pid     int // 0 while the server is dead
+	port    int
 	stopBy  syscall.Signal
 	ending  bool // a request is ending the server
 	paused  bool
@@ -173,7 +175,18 @@ func (s *supervisor) start(_ context.Context, server Server) error {
 		return err
 	}
 	s.pid, s.stopBy, s.ending, s.paused = cmd.Process.Pid, cmp.Or(unix.SignalNum(server.StopSignal), syscall.SIGTERM), false, false
+	s.port = server.Port
 	return cmd.Process.Release() // reap waits for it
+}
+
+// serving returns the server process, and then the others that may answer its clients. The caller holds s.mu.
+func (s *supervisor) serving() []int {
+	all := otherProcesses()
+	servers := serving.Listeners(all, s.port)
+	if len(servers) == 0 {
+		servers = []int{s.pid}
+	}
+	return serving.WithDescendants(servers, all)
 }
 
 func (s *supervisor) status() Status {
@@ -181,8 +194,8 @@ func (s *supervisor) status() Status {
 	defer s.mu.Unlock()
 	switch {
 	case s.pid == 0:
-		return Status{State: cluster.Dead, End: s.lastEnd.End, Unasked: s.lastEnd.Unasked}
-	case stateOf(s.pid) != 'T':
+		return Status{State: cluster.Dead, End: s.lastEnd.End, Unasked: s.lastEnd.Unasked, Code: s.lastEnd.Code}
+	case stateOf(s.serving()[0]) != 'T':
 		return Status{State: cluster.Running}
 	case s.paused:
 		return Status{State: cluster.Paused}
@@ -210,6 +223,7 @@ func (s *supervisor) signalFor(want cluster.State) (bool, error) {
 		return false, errors.New("the server is dead")
 	}
 	s.paused = want == cluster.Paused
+	awake := func(pid int) bool { return stateOf(pid) == 'R' || stateOf(pid) == 'S' }
 	// A signal can only fail if its targets have ended, which the states show.
 	switch want {
 	case cluster.Dead:
@@ -217,11 +231,16 @@ func (s *supervisor) signalFor(want cluster.State) (bool, error) {
 		_ = syscall.Kill(everybody, syscall.SIGKILL)
 		return s.pid == 0 && len(otherProcesses()) == 0, nil
 	case cluster.Suspended:
-		_ = syscall.Kill(s.pid, syscall.SIGSTOP)
-		return stateOf(s.pid) == 'T', nil
+		all := s.serving()
+		for _, pid := range all {
+			_ = syscall.Kill(pid, syscall.SIGSTOP)
+			if stateOf(all[0]) != 'T' { // a server in vfork can stop only while its child runs
+				return false, nil
+			}
+		}
+		return !slices.ContainsFunc(s.serving(), awake), nil
 	case cluster.Paused: // a process whose child was stopped in vfork stays in state D
 		_ = syscall.Kill(everybody, syscall.SIGSTOP)
-		awake := func(pid int) bool { return stateOf(pid) == 'R' || stateOf(pid) == 'S' }
 		return stateOf(s.pid) == 'T' && !slices.ContainsFunc(otherProcesses(), awake), nil
 	}
 	_ = syscall.Kill(everybody, syscall.SIGCONT)

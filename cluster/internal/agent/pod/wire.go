@@ -46,6 +46,8 @@ type Server struct {
 	StopSignal string
 	// Folders are created if the image lacks them.
 	Folders []string
+	// Port is where it listens, or 0 if that is unknown.
+	Port int
 }
 
 // Status is the state of a server.
