@@ -3,6 +3,7 @@ package nemesis_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -32,3 +33,14 @@ func TestHealAfterFailedHealAll(t *testing.T) {
 type neverStarting struct{ cluster.Processes }
 
 func (neverStarting) Start(context.Context, string) error { return errLost }
+
+func TestARateThatStaysIsNotHealed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _, w := stage(t, 3, 1)
+		id := start(t, n, "rate(1mbit, between=n1..n2)").ID
+		w.stuckRate = 1_000_000
+		if d, _ := n.Heal(t.Context(), id); d.Proven || !strings.Contains(d.Proof, "n1→n2 is still limited") {
+			t.Errorf("the fault is %s: %s; want it refuted by a burst", d.State, d.Proof)
+		}
+	})
+}

@@ -48,6 +48,8 @@ func TestKubernetes(t *testing.T) {
 			"in the cluster": in(testInCluster),
 			"refusals":       in(testRefusals),
 			"lost clients":   in(testLostClients),
+			"services":       in(testServices),
+			"pod options":    in(testPodOptions),
 			"no room":        in(testNoRoom),
 			"postgres":       in(func(n *namespace) { n.runBuiltIn("postgres/sync", 1, "partition", "kill") }),
 			"etcd":           in(func(n *namespace) { n.runBuiltIn("etcd", 3, "partition", "machine(primary)", "pause", "clients(n1)") }),
@@ -83,19 +85,23 @@ func prepareCluster(t *testing.T, builtIn ...targets.Images) string {
 	commandOutput(t, "", "env", "CGO_ENABLED=0", "go", "build", "-o", kv+"/kv", "../../examples/own/kv.go")
 	commandOutput(t, commandOutput(t, "", "tar", "-c", "-C", kv, "kv"), "docker", "import", "-", "capstan-test-kv:latest")
 	t.Cleanup(func() { commandOutput(t, "", "docker", "rmi", testAgentImage, "capstan-test-kv:latest") })
-	engine, err := docker.Connect(t.Context(), nil)
-	targettest.Must(t, err)
-	defer engine.Close()
 	load := []string{"load", testAgentImage, "capstan-test-kv:latest"}
 	for _, target := range builtIn {
-		image, err := engine.EnsureImage(t.Context(), target.Images()[0])
-		targettest.Must(t, err)
-		load = append(load, image.Ref)
+		load = append(load, imageOf(t, target))
 	}
 	built := time.Now()
 	commandOutput(t, "", clusterScript, load...)
 	t.Logf("copying the images took %v", time.Since(built))
 	return program
+}
+
+func imageOf(t *testing.T, target targets.Images) string {
+	engine, err := docker.Connect(t.Context(), nil)
+	targettest.Must(t, err)
+	defer engine.Close()
+	image, err := engine.EnsureImage(t.Context(), target.Images()[0])
+	targettest.Must(t, err)
+	return image.Ref
 }
 
 // commandOutput runs a command that must succeed.
@@ -280,11 +286,11 @@ func testPlantedBug(n *namespace) {
 	}
 }
 
-// testInCluster runs capstan in a pod. This cluster has no Service for its API server.
+// testInCluster runs capstan in a pod.
 func testInCluster(n *namespace) {
 	n.startStore(true)
 	n.kubectl("run", "harness", "--image", testAgentImage, "--image-pull-policy=Never", `--overrides={"spec": {"serviceAccountName": "tester"}}`,
-		"--env=KUBERNETES_SERVICE_HOST=10.201.0.1", "--env=KUBERNETES_SERVICE_PORT=6443", "--command", "--", "sleep", "infinity")
+		"--command", "--", "sleep", "infinity")
 	n.kubectl("wait", "--for=condition=Ready", "pod/harness", "--timeout="+patience.String())
 	n.kubectl("cp", filepath.Join(n.dir, "db.yaml"), "harness:/db.yaml")
 	n.wantText(n.kubectl("exec", "harness", "--", "/capstan", "run", "db.yaml", "--agent-image", testAgentImage, "-o", "/out", "--time-limit", "34s",

@@ -28,7 +28,10 @@ data: /data/db
 memory: 1GiB
 port: 27017
 url: mongodb://${address}/app
-setup: '{"createUser": "app", "pwd": "secret", "roles": [], "$db": "admin"}'
+setup:
+  - '{"createUser": "app", "pwd": "secret", "roles": [], "$db": "admin"}'
+  - '{"createUser": "here", "pwd": "secret", "roles": [], "$db": "app"}'
+  - '{"createUser": "there", "pwd": "secret", "roles": [], "$db": "users"}'
 `))
 	if err != nil {
 		t.Fatal(err)
@@ -37,6 +40,8 @@ setup: '{"createUser": "app", "pwd": "secret", "roles": [], "$db": "admin"}'
 	withLogin := func(login string) string {
 		return fmt.Sprintf("%sendpoints: %s/app\n", requests, strings.Replace(server.(targets.Endpoints).Endpoints("n1")[0], "//", "//"+login+"@", 1))
 	}
+	start(t, withLogin("here:secret"))
+	start(t, strings.TrimSpace(withLogin("there:secret"))+"?authSource=users")
 	elements := store[set.Store](t, start(t, withLogin("app:secret")))
 	for e := range 7 {
 		targettest.Must(t, elements.Add(t.Context(), e))
@@ -50,7 +55,7 @@ setup: '{"createUser": "app", "pwd": "secret", "roles": [], "$db": "admin"}'
 	sys, err := stranger.Start(t.Context(), targets.Spec{Nodes: 1})
 	targettest.Must(t, err)
 	defer sys.Close(context.Background())
-	if _, err := sys.Open(t.Context(), "n1", 0); err == nil || !strings.Contains(err.Error(), "log in: Authentication failed") {
+	if _, err := sys.Open(t.Context(), "n1", 0); err == nil || !strings.Contains(err.Error(), "log in to database app: Authentication failed") {
 		t.Errorf("with a wrong password: %v", err)
 	}
 }
