@@ -69,7 +69,7 @@ type Client struct {
 func Connect(ctx context.Context, where cluster.Kubernetes, log *slog.Logger) (*Client, error) {
 	options, err := readPodOptions()
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("read %s: %w", podOptionsVariable, err)
 	}
 	c := &Client{Kubernetes: where, options: options, log: cmp.Or(log, slog.New(slog.DiscardHandler))}
 	c.AgentImage = cmp.Or(c.AgentImage, os.Getenv(agentImageVariable), DefaultAgentImage)

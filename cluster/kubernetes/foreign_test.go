@@ -50,8 +50,8 @@ users: [{name: u, user: {auth-provider: {name: oidc, config: {client-id: c, idp-
 
 func TestAMistakeInPodOptions(t *testing.T) {
 	setFile(t, podOptionsVariable, "labels: {team: 7}\ntoleration: []\n")
-	const want = "file.yaml, which CAPSTAN_POD_OPTIONS names: line 2: field toleration not found"
-	if _, err := readPodOptions(); err == nil || !strings.HasSuffix(err.Error(), want) {
+	const want = `file.yaml:2:1: unknown field "toleration"`
+	if _, err := readPodOptions(); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }

@@ -27,7 +27,7 @@ var mayWrite = map[string]string{
 // exactWrites lists all other uses, as FILE FUNCTION NAME.
 var exactWrites = map[string]string{
 	"capstan.go report os.RemoveAll":                         "a temporary folder",
-	"cluster/docker/program.go buildAgent os.Rename":         "capstan's own folder in the cache",
+	"cluster/docker/program_build.go buildAgent os.Rename":   "capstan's own folder in the cache",
 	"cmd/capstan/github.go publishStep os.OpenFile":          "only appends, to the files that GitHub names for this",
 	"cmd/capstan/up.go detach os.Remove":                     "a temporary file",
 	"cmd/capstan/up.go serveCluster os.Remove":               "the temporary file of detach",
