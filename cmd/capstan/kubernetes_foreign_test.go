@@ -15,22 +15,37 @@ import (
 	"github.com/capstan-dev/capstan/targets/targettest"
 )
 
-// testServices lets the nodes call each other only through Services, as operators arrange it.
-func testServices(n *namespace) {
+// startBehindServices lets the nodes call each other only through Services, as operators arrange it.
+// It returns their addresses, which a JSONPath takes from each Service.
+func (n *namespace) startBehindServices(address string) map[string]string {
 	manifest, err := os.ReadFile("testdata/kubernetes/db.yaml")
 	targettest.Must(n, err)
 	text, addresses := strings.Replace(string(manifest), "QUORUM", "true", 1), map[string]string{}
 	for _, pod := range []string{"db-0", "db-1", "db-2"} {
 		n.apply(fmt.Sprintf("---\n{apiVersion: v1, kind: Service, metadata: {name: %s}, "+
-			"spec: {selector: {statefulset.kubernetes.io/pod-name: %[1]s}, ports: [{port: 8080}]}}", pod))
-		addresses[pod] = n.kubectl("get", "service", pod, "-o", "jsonpath={.spec.clusterIP}:8080")
+			"spec: {type: NodePort, selector: {statefulset.kubernetes.io/pod-name: %[1]s}, ports: [{port: 8080}]}}", pod))
+		addresses[pod] = n.kubectl("get", "service", pod, "-o", "jsonpath="+address)
 		text = strings.Replace(text, pod+".db:8080", addresses[pod], 1)
 	}
 	n.apply(text)
 	n.kubectl("rollout", "status", "statefulset/db", "--timeout="+patience.String())
+	n.awaitMajority(true, "db-0", "db-1", "db-2")
+	return addresses
+}
+
+// testMasquerade uses the ports of a machine, which also hide the caller.
+func testMasquerade(n *namespace) {
+	addresses := n.startBehindServices("10.201.0.11:{.spec.ports[0].nodePort}")
 	_, down := n.attach()
 	defer down()
-	n.awaitMajority(true, "db-0", "db-1", "db-2")
+	n.wantText(n.capstan(exitUnknown, "fault", "add", "isolate(db-0)", "--cluster", n.name), "translated address "+addresses["db-0"])
+	n.awaitMajority(true, "db-0")
+}
+
+func testServices(n *namespace) {
+	addresses := n.startBehindServices("{.spec.clusterIP}:8080")
+	_, down := n.attach()
+	defer down()
 	told := n.capstan(exitUnknown, "fault", "add", "partition(db-1>db-0)", "--cluster", n.name)
 	n.wantText(told, "db-1→db-0 avoids the fault through the translated address "+addresses["db-1"])
 	n.fault("heal")

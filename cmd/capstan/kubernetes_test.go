@@ -49,6 +49,7 @@ func TestKubernetes(t *testing.T) {
 			"refusals":       in(testRefusals),
 			"lost clients":   in(testLostClients),
 			"services":       in(testServices),
+			"masquerade":     in(testMasquerade),
 			"pod options":    in(testPodOptions),
 			"no room":        in(testNoRoom),
 			"postgres":       in(func(n *namespace) { n.runBuiltIn("postgres/sync", 1, "partition", "kill") }),

@@ -16,9 +16,11 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capstan-dev/capstan/cluster"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/targets/redis"
 	"github.com/capstan-dev/capstan/targets/targettest"
@@ -66,6 +68,18 @@ func TestOddImagesAndEngines(t *testing.T) {
 		out, err := exec.Command(program, "run", system(t, "system('"+server+" --no-such 1')", ""), "-o", t.TempDir()).CombinedOutput()
 		if err == nil || !bytes.Contains(out, []byte("nothing new has happened for 21s")) || !bytes.Contains(out, []byte("Bad directive")) {
 			t.Errorf("%v, want an early end with the server's log:\n%s", err, out)
+		}
+	})
+	t.Run("two-addresses", func(t *testing.T) { // the start script of ScyllaDB
+		t.Parallel()
+		const script = `at=$(hostname -i); for a; do case $a in --listen-address=*) at=${a#*=} ;; esac; done; set -- $at; echo "addresses: $#"`
+		dockerfile := fmt.Appendf(nil, "FROM %s\nENTRYPOINT [\"sh\", \"-c\", %q, \"sh\"]\n", base.Ref, script)
+		files := fstest.MapFS{"Dockerfile": {Data: dockerfile}}
+		image, err := engine.EnsureImage(t.Context(), cluster.Image{Name: "capstan-test-scylla", Files: files})
+		targettest.Must(t, err)
+		out, _ := exec.Command(program, "run", "dynamodb/alternator", "--image", image.Ref, "-o", t.TempDir()).CombinedOutput()
+		if !bytes.Contains(out, []byte("addresses: 1")) {
+			t.Errorf("want one address for the server:\n%s", out)
 		}
 	})
 	t.Run("desktop", func(t *testing.T) {

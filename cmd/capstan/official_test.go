@@ -134,6 +134,15 @@ func tryFiveFaults(t *testing.T, program string, env, args []string) {
 	t.Logf("%s: %s", run.Results.Verdict, run.Results.Reason)
 }
 
+func TestPatroniChangesNoTimeoutInSilence(t *testing.T) {
+	targettest.Engine(t)
+	var out strings.Builder
+	execute([]string{"run", "postgres/patroni", "--set", "ttl=5", "--time-limit", "1s", "--fault", "none", "-o", t.TempDir()}, &out, &out)
+	if want := "the server did not take 5: n1 runs with 20"; !strings.Contains(out.String(), want) {
+		t.Errorf("want %q:\n%s", want, &out)
+	}
+}
+
 // TestOfficialImages needs a registry. It compares the facts with the real images, and runs each target for ten seconds.
 func TestOfficialImages(t *testing.T) {
 	if os.Getenv("CAPSTAN_IMAGES") != "official" {

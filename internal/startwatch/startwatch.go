@@ -53,6 +53,8 @@ type Watch struct {
 	// Tail returns the end of a node's log, as the end of a message.
 	Tail func(ctx context.Context, node string, lines int) (string, error)
 	Log  *slog.Logger
+	// HasOthers is true if the nodes may wait for containers that are no nodes. Their errors may pass then.
+	HasOthers bool
 
 	looked time.Time
 	// idle counts looks and not seconds, so that a machine that stalls gets more time.
@@ -88,7 +90,11 @@ func (w *Watch) Check(ctx context.Context, cause error) error {
 	if w.idle == showAfter && log != "" && w.Log != nil {
 		w.Log.Info("no progress:", "cause", cause.Error()+log)
 	}
-	if w.idle < idleFor && (w.idle < failingFor || !isFailing || w.Cluster.Limits == nil) {
+	patience := idleFor
+	if isFailing && !w.HasOthers && w.Cluster.Limits != nil { // without Limits, nobody sees who computes
+		patience = failingFor
+	}
+	if w.idle < patience {
 		return nil
 	}
 	if w.isComputing(ctx) {

@@ -222,7 +222,7 @@ func (s *composeStack) Ready(ctx context.Context) error {
 		wait = limited
 	}
 	var dead error
-	watch := startwatch.Watch{Cluster: s.view, Tail: s.docker.Tail, Log: s.spec.Log}
+	watch := startwatch.Watch{Cluster: s.view, Tail: s.docker.Tail, Log: s.spec.Log, HasOthers: true}
 	err := s.awaitAll(wait, s.view.Nodes, func(cause error) {
 		dead = cmp.Or(dead, s.docker.Alive(ctx), watch.Check(ctx, cause))
 		if dead != nil {

@@ -28,6 +28,7 @@ const (
 	levelSyncMode = "synchronous_mode"
 	levelDCS      = "dcs"
 	levelTiming   = "timing"
+	fastTiming    = "fast"
 )
 
 //go:embed patroni.sh
@@ -54,7 +55,7 @@ func patroniTopology() targets.Topology {
 			targets.Level{Name: levelDCS, Doc: "which interface of etcd Patroni uses for the leader's lock", Values: []string{"etcd3", "etcd"}},
 			targets.Level{
 				Name: levelTiming, Doc: "Patroni's ttl, loop_wait and retry_timeout: its defaults of 30, 10 and 10 s, or 5, 1 and 2 s, with Patroni 3.0 and PostgreSQL 15",
-				Values: []string{"default", "fast"},
+				Values: []string{"default", fastTiming},
 			},
 			pgclient.Reads(readPrimary, readReplica), commit(),
 		),
@@ -75,7 +76,7 @@ func patroniRecovery(spec targets.Spec) targets.Recovery {
 // patroniImage adds Patroni and etcd to PostgreSQL's image.
 func patroniImage(timing string) docker.Image {
 	base := image()
-	if timing == "fast" { // only the Patroni of Debian 12 takes so short a ttl
+	if timing == fastTiming { // only the Patroni of Debian 12 takes so short a ttl
 		base.Ref, base.Version = "", "15"
 	}
 	return docker.Image{Name: "capstan-patroni", Files: folder("patroni"), Base: &base}

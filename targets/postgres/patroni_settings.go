@@ -64,7 +64,7 @@ func withPatroni(c settings.Scheme) settings.Scheme {
 		}},
 		settings.Level{Name: levelTiming, Values: []settings.LevelValue{
 			{Value: "default", Sets: settings.Pairs("ttl=30", "loop_wait=10", "retry_timeout=10")},
-			{Value: "fast", Sets: settings.Pairs("ttl=5", "loop_wait=1", "retry_timeout=2")},
+			{Value: fastTiming, Sets: settings.Pairs("ttl=5", "loop_wait=1", "retry_timeout=2")},
 		}},
 	)
 	return c

@@ -43,7 +43,9 @@ func image() docker.Image {
 }
 
 // Images implements targets.Images.
-func (Target) Images() []docker.Image { return []docker.Image{image(), patroniImage("")} }
+func (Target) Images() []docker.Image {
+	return []docker.Image{image(), patroniImage(""), patroniImage(fastTiming)}
+}
 
 // Start implements targets.Target.
 func (t Target) Start(ctx context.Context, spec targets.Spec) (targets.System, error) {
