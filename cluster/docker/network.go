@@ -43,7 +43,9 @@ func (c *Cluster) addMember(ctx context.Context, n *Node) (links.Facts, error) {
 // waitForLinks waits until canaries arrive over all links of a new cluster.
 func (c *Cluster) waitForLinks(ctx context.Context, v6 bool) error {
 	if err := c.links.WaitForLinks(ctx, v6); err != nil {
-		return err
+		return &Error{Doing: "measure the nodes' network", Err: err,
+			Advice: "a firewall of the machine may drop packets between containers; `iptables -S FORWARD` shows it. " +
+				"A running Docker does that to those of Podman."}
 	}
 	err := c.links.ListenForClients(ctx)
 	c.direct.Store(err == nil && c.e.ssh == nil && !c.e.isRemote())

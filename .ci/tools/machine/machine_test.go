@@ -182,6 +182,8 @@ func TestDocker(t *testing.T) {
 // TestPodman starts the service as from a terminal. Only then does conmon get a control group with the container's id.
 func TestPodman(t *testing.T) {
 	docker(t)
+	shell(t, "iptables -P FORWARD ACCEPT") // Docker's policy drops the packets on Podman's bridges
+	t.Cleanup(func() { shell(t, "iptables -P FORWARD DROP") })
 	const socket = "/run/podman-for-user.sock"
 	pid := shell(t, "rm -f %[1]s; env -u INVOCATION_ID podman system service --time=0 unix://%[1]s >/dev/null 2>&1 & echo $!", socket)
 	t.Cleanup(func() { shell(t, "kill %s", pid) })

@@ -236,8 +236,18 @@ func checkSameDisk(theirs, ours *os.File) error {
 	return nil
 }
 
-// openInside opens a folder below a root. An absolute path starts at that root.
+// openInside opens a folder below a root. An absolute path or link, like /var/run, starts at that root.
 func openInside(root, path string) (*os.File, error) {
+	top, err := os.Open(root)
+	if err != nil {
+		return nil, err
+	}
+	defer top.Close()
+	how := unix.OpenHow{Flags: unix.O_DIRECTORY | unix.O_CLOEXEC, Resolve: unix.RESOLVE_IN_ROOT | unix.RESOLVE_NO_MAGICLINKS}
+	if fd, err := unix.Openat2(int(top.Fd()), path, &how); err == nil {
+		return os.NewFile(uintptr(fd), path), nil
+	}
+	// Linux before 5.6 lacks openat2. This way refuses absolute links.
 	r, err := os.OpenRoot(root)
 	if err != nil {
 		return nil, err

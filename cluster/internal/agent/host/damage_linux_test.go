@@ -80,6 +80,10 @@ func TestHostileProbe(t *testing.T) {
 			t.Error("the probe's file stays")
 		}
 	}
+	must(t, os.Symlink("/var", filepath.Join(root, "opt")))
+	if _, err := host.ProbeInside(root, "/opt/data"); err != nil {
+		t.Errorf("want an absolute link followed inside the root: %v", err)
+	}
 	must(t, os.Rename(filepath.Join(root, "var/data"), filepath.Join(root, "var/old")))
 	must(t, os.Symlink(filepath.Dir(outside), filepath.Join(root, "var/data")))
 	if _, err := host.ProbeInside(root, "/var/data"); err == nil || !strings.Contains(err.Error(), "escapes") {
