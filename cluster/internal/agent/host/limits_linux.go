@@ -229,6 +229,14 @@ func controlGroupOf(root, lines, container string) (g controlGroup) {
 // file. An engine that runs in a container sees only the end of the path, so
 // findGroup also tries shorter paths.
 func findGroup(root, own, file string) string {
+	if strings.HasPrefix(own, "/../") { // Podman gives the agent a namespace of its own, which hides the beginning of the path
+		for depth := range 6 {
+			if found, _ := filepath.Glob(root + strings.Repeat("/*", depth) + path.Join(own, file)); len(found) == 1 {
+				return filepath.Dir(found[0])
+			}
+		}
+		return ""
+	}
 	for own = path.Clean("/" + own); own != "/" && own != ""; {
 		dir := filepath.Join(root, own)
 		if _, err := os.Stat(filepath.Join(dir, file)); err == nil {

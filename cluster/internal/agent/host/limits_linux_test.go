@@ -30,6 +30,11 @@ func TestLimits(t *testing.T) {
 			files: map[string]string{"ID/cpu.max": "100000 100000", "ID/memory.max": "max"},
 			want:  map[string]string{"ID/cpu.max": "25000 100000", "ID/memory.max": "100000000"},
 		},
+		"second, seen from another namespace": {
+			lines: "0::/../../libpod-" + id + ".scope/container\n",
+			files: map[string]string{"a.slice/libpod-ID.scope/cpu.max": "max 100000", "a.slice/libpod-ID.scope/memory.max": "max"},
+			want:  map[string]string{"a.slice/libpod-ID.scope/cpu.max": "25000 100000", "a.slice/libpod-ID.scope/memory.max": "100000000"},
+		},
 		"first, in a container": {
 			lines: "4:memory:/docker/outer/docker/" + id + "\n2:cpu,cpuacct:/docker/outer/docker/" + id + "\n0::/\n",
 			files: map[string]string{"memory/docker/ID/memory.limit_in_bytes": "9223372036854771712", "memory/docker/ID/memory.memsw.limit_in_bytes": "9223372036854771712", "cpu,cpuacct/docker/ID/cpu.cfs_quota_us": "-1", "cpu,cpuacct/docker/ID/cpu.cfs_period_us": "50000"},
