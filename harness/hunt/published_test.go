@@ -23,7 +23,7 @@ import (
 // publishedBug says how to recognize a bug among the findings. The hunt learns nothing of it.
 type publishedBug struct {
 	name string
-	// title has words that the title of the finding must all have. A "|" separates alternatives.
+	// title has words that the title or the faults of the finding must all have. A "|" separates alternatives.
 	// A form in brackets must be in every witness.
 	title string
 	habit habit
@@ -64,10 +64,10 @@ func trackRecord() []release {
 		}},
 		{"mongodb", "4.2.6", "4.2.8", []publishedBug{{"aborted-commit", "G1a mongodb/sharded,", mended}}},
 		{"etcd", "3.5.2", "3.5.5", []publishedBug{
-			{"skipped-entry", loss + "|incompatible-order|no-convergence !node, kill|storm !fsync= !maintain", mended},
-			{"early-acknowledgment", loss + "|incompatible-order node, crash !fsync=", mended},
+			{"skipped-entry", loss + "|incompatible-order|no-convergence !node, kill|storm !fsync= !defragment", mended},
+			{"early-acknowledgment", loss + "|incompatible-order|-realtime node, crash !fsync=", mended},
 			{"lock-held-twice", "held-twice|lost-update lock,", stays},
-			{"death-in-defragmentation", "no-convergence|duplicate kill|crash maintain", chance},
+			{"death-in-defragmentation", "no-convergence|duplicate kill|crash|storm defragment", chance},
 			{"watch-goes-back", "repeat|backwards watch,", chance},
 			{"early-progress", "early-progress", stays},
 			{"lost-delete", "gap|torn-transaction deletes", stays},
@@ -81,7 +81,7 @@ func trackRecord() []release {
 
 // isShownBy takes a word that begins with "!" as one that the title must not have.
 func (b publishedBug) isShownBy(r overview.Run, suspects []string) bool {
-	text := r.Title + " [" + strings.Join(suspects, "] [") + "]"
+	text := r.Title + " " + strings.Join(r.Faults, " ") + " [" + strings.Join(suspects, "] [") + "]"
 	return r.Finding && !slices.ContainsFunc(strings.Fields(b.title), func(word string) bool {
 		word, isForbidden := strings.CutPrefix(word, "!")
 		return isForbidden == slices.ContainsFunc(strings.Split(word, "|"), func(w string) bool { return strings.Contains(text, w) })
