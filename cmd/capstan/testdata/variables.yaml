@@ -9,8 +9,9 @@ read:
     CAPSTAN_RIAK_IMAGE, CAPSTAN_SCYLLA_IMAGE, CAPSTAN_SPANNER_IMAGE
   : Another image for this server, like `--image`.
   CAPSTAN_SPANNER_EMULATOR, CLOUDSDK_ROOT_DIR: The folder of Spanner's emulator, or of the Google Cloud SDK.
-  CAPSTAN_AGENT: A Linux build of capstan for the agents, if the engine cannot run this one.
+  CAPSTAN_AGENT: A Linux build of capstan for the agents, if the engine cannot run this one, and there is no Go to build one.
   CAPSTAN_AGENT_IMAGE: The default of `agent-image`.
+  CAPSTAN_POD_OPTIONS: A file with a service account, labels and [more](kubernetes.md#rights) for capstan's pods.
   CAPSTAN_SECRET: Replaces a plain password in stored plans, followed by `CAPSTAN_SECRET_2`. Set it to repeat the run.
   DOCKER_HOST, DOCKER_CONTEXT, DOCKER_CONFIG, DOCKER_API_VERSION, DOCKER_CERT_PATH, DOCKER_TLS_VERIFY: As for Docker.
   KUBECONFIG, KUBERNETES_SERVICE_HOST: As for `kubectl`.
