@@ -24,6 +24,7 @@ const closeTimeout = 2 * time.Minute
 // boot starts the system, and prepares it for the first operation. Even after an error,
 // there may be something to take down.
 func (r *running) boot(ctx context.Context) error {
+	defer r.hasBooted.Store(true)
 	r.announceStart()
 	sys, isNew, err := r.startCluster(ctx)
 	r.system, r.isReused = sys, !isNew
@@ -156,7 +157,7 @@ func (r *running) startCluster(ctx context.Context) (sys targets.System, isNew b
 		r.phase("using the cluster of an earlier run, without its data")
 		return sys, false, nil
 	}
-	spec := r.Spec(filepath.Base(string(r.dir)), ForwardSteps(r.log, r.step))
+	spec := r.Spec(filepath.Base(string(r.dir)), r.targetLog())
 	spec.Keep = r.KeepCluster
 	if spec.OnKubernetes {
 		r.place = targets.PlaceName()

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/capstan-dev/capstan/checker"
@@ -162,9 +163,10 @@ type running struct {
 	// versions contains the versions that the running system reports.
 	versions map[string]string
 	// inForce has the settings that it reports. For `planned`, see plan.Info.
-	inForce  settings.List
-	planned  string
-	bootTime time.Duration
+	inForce   settings.List
+	planned   string
+	bootTime  time.Duration
+	hasBooted atomic.Bool
 	// place is the name of the place for the run's data, if other processes must know it.
 	place string
 	// reported is true after the first violation was reported.

@@ -77,12 +77,21 @@ func (r *running) reportViolation(c checker.Result) bool {
 // `step`, except warnings and errors. The messages tell what a target does
 // while it starts, like the download of an image.
 func ForwardSteps(log *slog.Logger, step func(text string)) *slog.Logger {
-	return slog.New(stepHandler{log.Handler(), step})
+	return slog.New(stepHandler{log.Handler(), step, func(string) {}})
+}
+
+// targetLog also shows the warnings of a target while it starts. Later ones are mostly effects of the faults.
+func (r *running) targetLog() *slog.Logger {
+	return slog.New(stepHandler{r.log.Handler(), r.step, func(text string) {
+		if r.Progress != nil && !r.hasBooted.Load() {
+			r.Progress.Warn(r.Plan.Endpoint.Mask(text))
+		}
+	}})
 }
 
 type stepHandler struct {
 	slog.Handler
-	step func(string)
+	step, warn func(string)
 }
 
 // Enabled implements slog.Handler.
@@ -97,6 +106,8 @@ func (t stepHandler) Handle(ctx context.Context, r slog.Record) error {
 	})
 	if r.Level < slog.LevelWarn {
 		t.step(strings.TrimSpace(text))
+	} else {
+		t.warn(text)
 	}
 	if !t.Handler.Enabled(ctx, r.Level) {
 		return nil
@@ -106,10 +117,10 @@ func (t stepHandler) Handle(ctx context.Context, r slog.Record) error {
 
 // WithAttrs implements slog.Handler.
 func (t stepHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return stepHandler{t.Handler.WithAttrs(attrs), t.step}
+	return stepHandler{t.Handler.WithAttrs(attrs), t.step, t.warn}
 }
 
 // WithGroup implements slog.Handler.
 func (t stepHandler) WithGroup(name string) slog.Handler {
-	return stepHandler{t.Handler.WithGroup(name), t.step}
+	return stepHandler{t.Handler.WithGroup(name), t.step, t.warn}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/internal/humanize"
 )
 
 // A limited link lets a burst of canaries through one by one, so the median canary arrives half
@@ -43,28 +44,45 @@ func (p *prover) measureRates(ctx context.Context, want cluster.LinkState) error
 	return nil
 }
 
+// measureRate takes a few links at a time, because together they would carry more than the machine can send.
+// The first few stand for all, except after a heal that leaves other shapes: then each link was changed by itself.
 func (p *prover) measureRate(ctx context.Context, rate int64, links []cluster.Link, want cluster.LinkState) error {
+	right, wrong := "bursts on %s pass no faster than %s allows", "%s passes a burst faster than %s allows"
+	if p.base.gone {
+		right, wrong = "bursts on %s pass faster than %s again", "%s is still limited to about %s"
+	}
+	few := max(1, int(maxMeasuredRate/2/rate))
+	if !p.base.gone || len(want.Shape) == 0 {
+		links = links[:min(few, len(links))]
+	}
+	for some := range slices.Chunk(links, few) {
+		unfit, err := p.sendBursts(ctx, rate, some, want)
+		if err != nil {
+			return fmt.Errorf("measure rates: %w", err)
+		}
+		for _, l := range unfit {
+			p.addProblem(wrong, arrow(l), formatRate(rate))
+		}
+	}
+	p.observe(right, humanize.Count(len(links), "link"), formatRate(rate))
+	return nil
+}
+
+// sendBursts returns the links on which no burst went as it should.
+func (p *prover) sendBursts(ctx context.Context, rate int64, links []cluster.Link, want cluster.LinkState) ([]cluster.Link, error) {
 	each := time.Duration(canaryBits * int64(time.Second) / rate)
 	count := min(max(int(burstTime/each), minBurst), maxBurst)
 	for try := 0; try < measureTries && len(links) > 0; try++ {
 		qualities, err := p.b.c.Net.Measure(ctx, links, count, 0)
 		if err != nil {
-			return fmt.Errorf("measure rates: %w", err)
+			return nil, err
 		}
 		links = slices.DeleteFunc(links, func(l cluster.Link) bool {
 			q, isAlive := qualities[l]
 			return !isAlive || fitsRate(q, want.Shape[l], each, p.base.gone)
 		})
 	}
-	right, wrong := "bursts pass no faster than %s allows", "%s passes a burst faster than %s allows"
-	if p.base.gone {
-		right, wrong = "bursts pass faster than %s again", "%s is still limited to about %s"
-	}
-	for _, l := range links {
-		p.addProblem(wrong, arrow(l), formatRate(rate))
-	}
-	p.observe(right, formatRate(rate))
-	return nil
+	return links, nil
 }
 
 // fitsRate judges a burst over a link of shape s. Under the limit, one canary takes the time `each`.

@@ -19,11 +19,6 @@ import (
 	"github.com/capstan-dev/capstan/targets/targettest"
 )
 
-// unbuildable has the targets with an official image whose server is in no package. docs/targets.md names them.
-func unbuildable() []string {
-	return []string{"cockroachdb", "dynamodb/alternator", "rqlite", "tidb", "yugabytedb"}
-}
-
 // officialImages returns the images of all targets that have an official one.
 func officialImages(t *testing.T) []neededImage {
 	all, err := neededImages(nil, "")
@@ -37,9 +32,6 @@ func TestWeBuildTheReleaseThatUsersPull(t *testing.T) {
 	t.Setenv("PATH", programs)
 	facts := readImageFacts(t)
 	for _, image := range officialImages(t) {
-		if image.Files == nil {
-			continue
-		}
 		i := slices.IndexFunc(facts, func(f imageFacts) bool { return f.Image == image.Ref })
 		if i < 0 {
 			t.Errorf("%s: want a file about %s in testdata/official", image.by, image.Ref)
@@ -48,7 +40,7 @@ func TestWeBuildTheReleaseThatUsersPull(t *testing.T) {
 		_, tag, _ := strings.Cut(image.Ref, ":")
 		release := cmp.Or(facts[i].Release, tag)
 		isSame := strings.HasPrefix(strings.TrimPrefix(image.Version, "v")+".", release+".")
-		if isSame != (facts[i].OtherRelease == "") {
+		if !facts[i].NoPackage && isSame != (facts[i].OtherRelease == "") {
 			t.Errorf("%s pulls %s, and builds %q; want the same release, or else a reason in other-release", image.by, release, image.Version)
 		}
 	}
@@ -86,6 +78,9 @@ func TestStandIns(t *testing.T) {
 	engine, program, images := targettest.Engine(t), binary(t), officialImages(t)
 	for _, f := range readImageFacts(t) {
 		official := images[slices.IndexFunc(images, func(n neededImage) bool { return n.Ref == f.Image })]
+		if f.NoPackage {
+			continue
+		}
 		for _, words := range f.Runs {
 			args := strings.Fields(words)
 			t.Run(strings.ReplaceAll(args[0], "/", "-"), func(t *testing.T) {
@@ -148,7 +143,8 @@ func TestOfficialImages(t *testing.T) {
 	if os.Getenv("CAPSTAN_IMAGES") != "official" {
 		t.Skip("needs a registry and CAPSTAN_IMAGES=official; run .ci/night official")
 	}
-	engine, program, runs := targettest.Engine(t), binary(t), unbuildable()
+	engine, program := targettest.Engine(t), binary(t)
+	var runs []string
 	for _, f := range readImageFacts(t) {
 		runs = append(runs, f.Runs...)
 		t.Run(f.name+"-facts", func(t *testing.T) {
@@ -176,7 +172,7 @@ func (f imageFacts) compareWith(t *testing.T, image string) {
 	}
 	targettest.Must(t, json.Unmarshal([]byte(commandOutput(t, "", "docker", "image", "inspect", "-f", "{{json .Config}}", image)), &got))
 	const form = "user %q, folder %q, entrypoint %q, volumes %q"
-	has := fmt.Sprintf(form, got.User, cmp.Or(got.WorkingDir, "/"), got.Entrypoint, slices.Sorted(maps.Keys(got.Volumes)))
+	has := fmt.Sprintf(form, got.User, filepath.Join("/", got.WorkingDir), got.Entrypoint, slices.Sorted(maps.Keys(got.Volumes)))
 	if want := fmt.Sprintf(form, f.User, cmp.Or(f.Workdir, "/"), f.Entrypoint, f.Volumes); has != want {
 		t.Errorf("%s has %s, want %s", image, has, want)
 	}

@@ -27,6 +27,8 @@ type imageFacts struct {
 	// Release is the series of the server, if the tag is shorter. OtherRelease says why capstan cannot build it.
 	Release      string
 	OtherRelease string `yaml:"other-release"`
+	// NoPackage is true if the server is in no package, so that there is no stand-in. docs/targets.md names these.
+	NoPackage bool `yaml:"no-package"`
 	// User runs the first process, or else root does. Account owns the volumes.
 	User, Account string
 	Env           map[string]string
@@ -54,8 +56,8 @@ func readImageFacts(t *testing.T) (all []imageFacts) {
 		f := imageFacts{name: strings.TrimSuffix(filepath.Base(file), ".yaml")}
 		d := yaml.NewDecoder(bytes.NewReader(text))
 		d.KnownFields(true)
-		if err := d.Decode(&f); err != nil || f.Source == "" || f.Read == "" || len(f.Runs) == 0 {
-			t.Fatalf("%s: %v, want facts with the fields source, read and runs", file, err)
+		if err := d.Decode(&f); err != nil || f.Source == "" || f.Read == "" {
+			t.Fatalf("%s: %v, want facts with the fields source and read", file, err)
 		}
 		all = append(all, f)
 	}

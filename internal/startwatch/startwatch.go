@@ -16,9 +16,8 @@ import (
 
 const (
 	lookEvery = 3 * time.Second
-	// Without progress, the log is shown after showAfter. The start ends after failingFor if there
-	// are errors, and otherwise after idleFor.
-	showAfter, failingFor, idleFor = 9 * time.Second, 21 * time.Second, 90 * time.Second
+	// Without progress, a start ends after failingFor if there are errors. Otherwise it gets a warning then, and ends after idleFor.
+	failingFor, idleFor = 21 * time.Second, 90 * time.Second
 
 	logLines, lastLines = 15, 5
 	workingCPUs         = 0.05
@@ -87,14 +86,14 @@ func (w *Watch) Check(ctx context.Context, cause error) error {
 	if w.tails[node] != "" {
 		log = "\nthe container of " + node + " runs" + w.tails[node]
 	}
-	if w.idle == showAfter && log != "" && w.Log != nil {
-		w.Log.Info("no progress:", "cause", cause.Error()+log)
-	}
 	patience := idleFor
 	if isFailing && !w.HasOthers && w.Cluster.Limits != nil { // without Limits, nobody sees who computes
 		patience = failingFor
 	}
 	if w.idle < patience {
+		if w.idle == failingFor && w.Log != nil && !w.isComputing(ctx) {
+			w.Log.Warn(fmt.Sprintf("the start makes no progress: %v%s", cause, log))
+		}
 		return nil
 	}
 	if w.isComputing(ctx) {

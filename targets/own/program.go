@@ -3,6 +3,7 @@ package own
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -252,7 +253,7 @@ func (s *programPool) prepare(ctx context.Context, node string, n int) error {
 	for _, p := range spares {
 		select {
 		case <-p.ready:
-			err = errors.Join(err, p.failed)
+			err = cmp.Or(err, p.failed)
 		case <-ctx.Done():
 			return errors.Join(err, p.notReady(context.Cause(ctx)))
 		}

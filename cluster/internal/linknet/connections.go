@@ -165,7 +165,8 @@ func (w *Network) calledStrangers(all []links.Connection) (called []netip.AddrPo
 	nodes := w.otherAddresses("")
 	for _, c := range all {
 		leads, isKnown := w.leadsToNodes.Load(c.Remote)
-		if !c.Accepted && !slices.Contains(nodes, c.Remote.Addr()) && (!isKnown || leads == true) {
+		isStranger := c.Remote.Addr().IsGlobalUnicast() && !slices.Contains(nodes, c.Remote.Addr())
+		if !c.Accepted && isStranger && (!isKnown || leads == true) {
 			called = append(called, c.Remote)
 		}
 	}
