@@ -32,7 +32,7 @@ func Pause() Kind {
 // SIGSTOP.
 func Suspend() Kind {
 	return processKind(Suspended, Kind{Name: "suspend", Needs: Signals, Effects: StallsServer,
-		Doc: "stop only the server process, with SIGSTOP; resume it at the heal"})
+		Doc: "stop only the process at the port and its children, with SIGSTOP; resume them at the heal"})
 }
 
 func processKind(state ProcessState, k Kind) Kind {

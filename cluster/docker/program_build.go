@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"crypto/rand"
 	"context"
 	"fmt"
 	"os"
@@ -69,7 +70,7 @@ func cacheFile(name string) (string, error) {
 
 // buildAgent builds a command within the Go module of a folder.
 func buildAgent(ctx context.Context, folder, command, arch, file string) error {
-	made := fmt.Sprintf("%s.%d", file, os.Getpid())
+	made := file + "." + rand.Text() // tests build it side by side
 	build := exec.CommandContext(ctx, "go", "build", "-C", folder, "-o", made, module+"/cmd/"+command)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
 	if out, err := build.CombinedOutput(); err != nil {
