@@ -1,8 +1,8 @@
 package docker
 
 import (
-	"crypto/rand"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"os"
 	"os/exec"
