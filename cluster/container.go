@@ -28,7 +28,7 @@ type Server struct {
 	// Volumes are the paths at which volumes are mounted. The volumes are
 	// removed with the run.
 	Volumes []string
-	// OtherVolumes is how many of the last Volumes hold no data, so that damage to them would test nothing.
+	// OtherVolumes counts the entries at the end of Volumes that hold no data. Disk damage skips them.
 	OtherVolumes int
 	// StopSignal is the signal for a graceful shutdown, e.g. "SIGINT". If
 	// StopSignal is empty, the stop signal of the image is used.

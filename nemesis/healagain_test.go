@@ -44,3 +44,13 @@ func TestARateThatStaysIsNotHealed(t *testing.T) {
 		}
 	})
 }
+
+func TestAProofClaimsNoBurstThatWasLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _, _ := stage(t, 3, 1)
+		start(t, n, "loss(99%, between=n1..n2)")
+		if d := start(t, n, "rate(1mbit, between=n1..n2)"); !strings.Contains(d.Proof, "no burst could confirm") {
+			t.Errorf("the proof is %q, want it to say that no burst was measured", d.Proof)
+		}
+	})
+}

@@ -18,7 +18,7 @@ type connectionView interface {
 // answers is how many bytes a node has written to each of its clients.
 type answers = map[netip.AddrPort]uint64
 
-// checkSilence compares what a frozen node has answered with the first look after it froze.
+// checkSilence checks that a frozen node has sent nothing to its clients since it froze.
 func (p *prover) checkSilence(ctx context.Context, node string) error {
 	view, ok := p.b.c.Net.(connectionView)
 	if !ok {

@@ -114,8 +114,8 @@ func (k *Clocks) noteSent(node string, at time.Time) {
 	k.sent[node] = at
 }
 
-// mayHaveStopped returns true if the agent may have sent SIGSTOP to a process of the node since some time.
-// It does that to change a clock, and to each new process while the clock is shifted.
+// mayHaveStopped returns true if a SIGSTOP on the node after since may be our own.
+// The agent stops a process briefly to shift its clock.
 func (k *Clocks) mayHaveStopped(node string, since time.Time) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -192,8 +192,12 @@ func (d *Disks) Damage(ctx context.Context, node string, w cluster.Damage) ([]st
 	if err != nil {
 		return nil, fmt.Errorf("%s: damage files: %w", node, err)
 	}
+	others := n.spec.Server.OtherVolumes
+	if others < 0 || others >= len(n.volumes) {
+		return nil, fmt.Errorf("%s: damage files: OtherVolumes is %d, want 0 to %d", node, others, len(n.volumes)-1)
+	}
 	// The seed chooses a data folder. If no file there fits, the next one gets its turn.
-	data := n.volumes[:len(n.volumes)-n.spec.Server.OtherVolumes]
+	data := n.volumes[:len(n.volumes)-others]
 	var errs []error
 	for i := range uint64(len(data)) {
 		v := data[(w.Seed+i)%uint64(len(data))]

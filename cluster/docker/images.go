@@ -91,8 +91,8 @@ func (e *Engine) EnsureImage(ctx context.Context, img Image) (ImageFacts, error)
 	return f, err
 }
 
-// replacedImage returns the official image if capstan's own is used in its place. That is no news
-// if the user has asked for capstan's images, and this one has the same release.
+// replacedImage names the official image that capstan's build replaces, for a note in the result.
+// It returns "" if the user asked for built images and the release is the same.
 func (e *Engine) replacedImage(ctx context.Context, img Image) string {
 	if img.Base != nil {
 		return e.replacedImage(ctx, *img.Base)

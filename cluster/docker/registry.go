@@ -92,7 +92,7 @@ func registryAdvice(causes []error) string {
 	for _, err := range causes {
 		switch first, _, _ := strings.Cut(err.Error(), "\n"); { // the rest is the output of a build
 		case pullLimit.MatchString(first):
-			return "the registry limits your pulls. `docker login` raises the limit; or try later, or give the engine a mirror."
+			return "the registry limits your pulls. Run `docker login` to raise the limit, or try again later."
 		case pullDenied.MatchString(first):
 			return "the registry denies access. Check the name of the image, and run `docker login` for its registry."
 		}

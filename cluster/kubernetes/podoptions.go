@@ -16,7 +16,7 @@ import (
 // podOptionsVariable names a file. Like KUBECONFIG, it belongs to a cluster and not to a plan.
 const podOptionsVariable = "CAPSTAN_POD_OPTIONS"
 
-// podOptions is what the rules of a cluster demand of capstan's pods. The fields have their names in a Pod.
+// podOptions holds the user's settings for capstan's pods. The fields are named as in a Kubernetes Pod.
 type podOptions struct {
 	labels, annotations, nodeSelector map[string]string
 	serviceAccountName                string

@@ -36,8 +36,13 @@ func TestOddImagesAndEngines(t *testing.T) {
 		t.Parallel()
 		dir := t.TempDir()
 		dockerfile := fmt.Sprintf("FROM %s\nVOLUME /a /data\nENTRYPOINT [\"perl\", \"-e\", %q]\n", base.Ref, perl+"; sleep")
-		const text = "build: .\nnodes: 1\nport: 6379\nurl: redis://${address}\nready: PING\n" +
-			"register: {read: 'GET {key}', write: 'SET {key} {value}'}\n"
+		const text = `build: .
+nodes: 1
+port: 6379
+url: redis://${address}
+ready: PING
+register: {read: 'GET {key}', write: 'SET {key} {value}'}
+`
 		targettest.Must(t, os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte(dockerfile), 0o600))
 		targettest.Must(t, os.WriteFile(filepath.Join(dir, "odd.yaml"), []byte(text+fields), 0o600))
 		return filepath.Join(dir, "odd.yaml")

@@ -9,9 +9,8 @@ import (
 	"github.com/capstan-dev/capstan/harness/shrink"
 )
 
-// Most bugs of isolation show as the same few anomalies, without any fault. The most frequent
-// bug must not hide the others. So findings also differ by their suspects: the forms of statements
-// that appear in all their witnesses.
+// Different isolation bugs often cause the same anomaly. To tell them apart, each
+// finding has suspects: the forms of statements that appear in all its witnesses.
 
 func suspectsOf(checks []checker.Result, a shrink.Anomaly) (suspects []string) {
 	isFirst := true

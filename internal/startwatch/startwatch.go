@@ -16,22 +16,22 @@ import (
 
 const (
 	lookEvery = 3 * time.Second
-	// Without progress, a start ends after failingFor if there are errors. Otherwise it gets a warning then, and ends after idleFor.
+	// A start without progress ends after failingFor if it shows errors, and after idleFor if not.
 	failingFor, idleFor = 21 * time.Second, 90 * time.Second
 
 	logLines, lastLines = 15, 5
 	workingCPUs         = 0.05
-	advice              = "if it only needs more time, give a --boot-timeout; capstan then waits for all of it"
+	advice              = "if it only needs more time, give a --boot-timeout other than the default; capstan then waits for all of it"
 )
 
 type enabledKey struct{}
 
-// Enable marks the context of a first start whose time limit the user has not chosen.
+// Enable turns the watch on. It is meant for a first start with the default time limit.
 func Enable(ctx context.Context) context.Context { return context.WithValue(ctx, enabledKey{}, true) }
 
 func isEnabled(ctx context.Context) bool { return ctx.Value(enabledKey{}) != nil }
 
-// Limit is for a step of a start whose progress cannot be seen.
+// Limit sets a timeout for a step that has no log to watch.
 func Limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	if !isEnabled(ctx) {
 		return ctx, func() {}
@@ -39,7 +39,7 @@ func Limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, idleFor, fmt.Errorf("%v are over; %s", idleFor, advice))
 }
 
-// Failure marks the reason why a system is not ready as an error, like one in a log.
+// Failure wraps an error of a readiness check. The watch treats it like an error in a log.
 type Failure struct{ Err error }
 
 func (f Failure) Error() string { return f.Err.Error() }
@@ -49,10 +49,11 @@ func (f Failure) Unwrap() error { return f.Err }
 // for not being ready, or a node that computes in silence.
 type Watch struct {
 	Cluster *cluster.Cluster
-	// Tail returns the end of a node's log, as the end of a message.
+	// Tail returns the last lines of a node's log, formatted to be appended to an error.
 	Tail func(ctx context.Context, node string, lines int) (string, error)
 	Log  *slog.Logger
-	// HasOthers is true if the nodes may wait for containers that are no nodes. Their errors may pass then.
+	// HasOthers is true if the system may have more containers than its nodes.
+	// A node may log errors while it waits for them, so it gets more time.
 	HasOthers bool
 
 	looked time.Time
@@ -121,7 +122,8 @@ func (w *Watch) hasNews(ctx context.Context, cause error) bool {
 	return len(w.kinds) > known
 }
 
-// suspect returns the node that is not ready, or another one if only that complains.
+// suspect picks the node whose log to show: the first whose log ends with errors.
+// The unready node comes first, and is also the default.
 func (w *Watch) suspect(cause error) (node string, complains bool) {
 	unready, _, _ := strings.Cut(cause.Error(), ":")
 	for _, node := range append([]string{unready}, w.Cluster.Nodes...) {
@@ -137,7 +139,8 @@ func (w *Watch) complains(node string) bool {
 	return complaint.MatchString(strings.Join(lines[max(0, len(lines)-lastLines):], "\n"))
 }
 
-// isComputing leaves out nodes that repeat errors, since a loop of crashes takes processors, too.
+// isComputing returns true if a node uses the CPU. A node that repeats errors
+// does not count: it may be crashing in a loop.
 func (w *Watch) isComputing(ctx context.Context) bool {
 	for _, node := range w.Cluster.Nodes {
 		if w.Cluster.Limits == nil || w.wrote[node] && w.complains(node) {

@@ -6,9 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/capstan-dev/capstan/cluster"
+	"github.com/capstan-dev/capstan/cluster/docker"
 	"github.com/capstan-dev/capstan/history"
 	"github.com/capstan-dev/capstan/internal/testneeds"
 	"github.com/capstan-dev/capstan/targets"
@@ -264,4 +266,29 @@ func TestRedlock(t *testing.T) {
 	}
 	ready(t, s)
 	acquire(b, 1, "b") // a still has the lock, but three of five servers have forgotten that
+}
+
+// TestOfficialLayout runs an image with the same layout as the official one,
+// which has a volume for the data and its own entry point.
+func TestOfficialLayout(t *testing.T) {
+	e := targettest.Engine(t)
+	base, err := e.EnsureImage(t.Context(), redis.LocalImage())
+	targettest.Must(t, err)
+	img, err := e.EnsureImage(t.Context(), docker.Image{Name: "capstan-test-layout", Files: fstest.MapFS{"Dockerfile": {
+		Data: []byte("FROM " + base.Ref + "\nRUN rm -rf /etc/redis\nVOLUME /data\nWORKDIR /data\nENTRYPOINT [\"docker-entrypoint.sh\"]\nCMD [\"redis-server\"]\n"),
+	}}})
+	targettest.Must(t, err)
+	t.Setenv("CAPSTAN_IMAGES", "auto")
+	t.Setenv("CAPSTAN_REDIS_IMAGE", img.Ref)
+	s := start(t, "single")
+	if got := s.Versions()["image"]; got != img.Ref {
+		t.Errorf("runs %s, want %s", got, img.Ref)
+	}
+	targettest.Must(t, open(t, s, "n1").Write(targettest.Within(t, time.Second), 1, 10))
+	targettest.Must(t, s.Cluster().Procs.Kill(t.Context(), "n1"))
+	targettest.Must(t, s.Cluster().Procs.Start(t.Context(), "n1"))
+	ready(t, s)
+	if v, _, err := open(t, s, "n1").Read(targettest.Within(t, time.Second), 1); err != nil || v != 10 {
+		t.Errorf("read %d, %v", v, err)
+	}
 }

@@ -92,7 +92,7 @@ func (w *Network) Bypasses(ctx context.Context) (map[cluster.Link]netip.AddrPort
 	return found, nil
 }
 
-// linksWith returns the links between a node and a peer whose rules are at that node.
+// linksWith returns the links to and from peer for which node has a rule.
 func linksWith(node string, r links.Rules, peer string) (all []cluster.Link) {
 	isPeer := func(r links.Rule) bool { return r.Peer == peer }
 	if slices.ContainsFunc(r.In, isPeer) {
@@ -160,7 +160,7 @@ func (w *Network) allConnections(ctx context.Context) (map[string][]links.Connec
 	})
 }
 
-// calledStrangers returns the addresses that a node has called and that are no node's, unless they are known to lead elsewhere.
+// calledStrangers returns the addresses that a node has called and that may be an alias of another node.
 func (w *Network) calledStrangers(all []links.Connection) (called []netip.AddrPort) {
 	nodes := w.otherAddresses("")
 	for _, c := range all {

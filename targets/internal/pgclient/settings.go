@@ -90,7 +90,8 @@ func (s *Session) prepare(ctx context.Context, levels map[string]string) (role, 
 	return r, nil
 }
 
-// setEach is for servers like CockroachDB, which answer even the question for a setting that they lack with an error.
+// setEach applies the settings one by one. CockroachDB needs this, because
+// one unknown setting fails the whole query there.
 func (s *Session) setEach(ctx context.Context, want map[string]string) (rows [][]string, err error) {
 	for name, value := range want {
 		row, err := s.Row(ctx, "SELECT set_config($1, $2, false)", name, value)

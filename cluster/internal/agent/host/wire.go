@@ -148,7 +148,7 @@ type Limits struct {
 type Limited struct {
 	CPUs   float64 `json:"cpus"`
 	Memory int64   `json:"memory"`
-	// Squeezes counts how often the memory reached its limit. Only cgroup v2 has it here.
+	// Squeezes counts how often the memory reached its limit. It is 0 on cgroup v1.
 	Squeezes uint64 `json:"squeezes,omitempty"`
 }
 

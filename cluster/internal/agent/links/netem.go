@@ -27,7 +27,7 @@ type netem struct {
 type class struct {
 	number int
 	shape  cluster.Shape
-	// hasTable is true if its qdisc has got the table of a distribution. No change takes a table away.
+	// hasTable is true once the qdisc has a table of delays. `tc qdisc change` cannot remove that table.
 	hasTable bool
 }
 

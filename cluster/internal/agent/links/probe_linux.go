@@ -106,6 +106,13 @@ const netemDelay = 5 * time.Millisecond
 
 // probeNetem builds the real tree of qdiscs on the loopback interface, and delays a packet to an address that no server uses.
 func probeNetem() error {
+	root, err := runCommand("tc", "qdisc", "show", "dev", "lo", "root")
+	if err != nil {
+		return err
+	}
+	if root != "" && !strings.Contains(root, " 0: ") { // the kernel's default has the handle 0
+		return fmt.Errorf("try netem: lo already has a qdisc: %s", strings.TrimSpace(root))
+	}
 	lo, at := netem{devices: []string{"lo"}}, netip.MustParseAddr("127.99.97.112")
 	_, commands := lo.changeCommands([]Rule{{Addrs: []netip.Addr{at}, Shape: cluster.Shape{Delay: netemDelay}}})
 	tc, err := loadBatch(commands)

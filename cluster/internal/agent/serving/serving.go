@@ -57,8 +57,8 @@ func hasAny(pid int, files map[string]bool) bool {
 	})
 }
 
-// WithDescendants adds to some processes their descendants among all, parents first.
-// A server may leave each connection to a child.
+// WithDescendants returns the given processes and their descendants, parents first.
+// The descendants matter because a server may fork for each connection.
 func WithDescendants(some, all []int) []int {
 	children := map[int][]int{}
 	for _, pid := range all {
